@@ -32,6 +32,14 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> 
     }
 }
 
+/// When the first certificate of a file expires, in seconds since 1970; `None` if it cannot be read.
+pub fn expiry(path: &Path) -> Option<u64> {
+    use x509_cert::der::Decode;
+    let chain = certificates(path).ok()?;
+    let own = x509_cert::Certificate::from_der(chain.first()?).ok()?;
+    Some(own.tbs_certificate().validity().not_after.to_unix_duration().as_secs())
+}
+
 /// A certificate chain with its key, which is in the same file unless there is a `keyfile`.
 pub fn identity(
     certfile: &Path,

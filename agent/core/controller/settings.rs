@@ -39,7 +39,9 @@ impl<R: Rules> Controller<R> {
             || settings.parameters != old.parameters
             || settings.custom_conf != old.custom_conf
             || settings.pg_hba != old.pg_hba
-            || settings.pg_ident != old.pg_ident;
+            || settings.pg_ident != old.pg_ident
+            || settings.pg_hosts != old.pg_hosts
+            || settings.manages_synchronized_slots != old.manages_synchronized_slots;
         let first = self.applied.replace(dynamic.clone()).is_none();
         if self.view.settings.pause && !settings.pause && !self.is_up() {
             self.inspect_as_at_start();

@@ -148,6 +148,7 @@ fn role(inspection: &Inspection, runs: bool) -> Role {
 pub(super) fn me(config: &Config) -> Me {
     Me {
         name: config.name.clone(),
+        site: config.site.clone(),
         conn_url: config.conn_url(),
         api_url: config.api_url(),
         proxy_url: config.proxy_address.as_ref().map(|address| format!("postgres://{address}/{}", config.database)),

@@ -1,5 +1,5 @@
 //! Decides what to do next: a pure function of the known state and the clock. No I/O and no await: the state is in the
-//! [`View`], and the results are [`Action`]s. The rules are those of Patroni 4.1 (the observable behaviour of `ha.py`),
+//! [`View`], and the results are [`Action`]s. The rules are those of Patroni 5.0 (the observable behaviour of `ha.py`),
 //! unless a comment says otherwise.
 //!
 //! There are four layers, and each uses only those before it: `view` has what is known, `verdicts` answers questions about
@@ -27,15 +27,16 @@ pub use actions::publish::{final_status, member_needs_write};
 pub use verdicts::answers::{AnswerLimits, answer_limits, may_report_position, position_limit, why_race_was_lost};
 pub use verdicts::archive::{Choice, choice_during_promotion, may_start_without_archive, need_for_promotion};
 pub use verdicts::lease::{Term, holds_lease, margin_of as margin};
-pub use verdicts::members::others_may_bootstrap;
+pub use verdicts::members::{members_to_wake, others_may_bootstrap};
 pub use verdicts::permit::Permit;
 pub use verdicts::postgres::leaves_keys;
 pub use verdicts::rewind::is_source_replaced;
 pub use verdicts::self_report::{member, pending_restart_reason, replication_state, role, state, tags};
 pub use verdicts::slots::{needs_feedback, newly_lost};
 pub use verdicts::successors::{Handover, Occasion, Successor, needs_last_commit};
+pub use verdicts::sync::logical::synchronized_slots;
 pub use verdicts::sync::senders::name_warnings;
-pub use verdicts::upstream::{remote, upstream_slot};
+pub use verdicts::upstream::{application_name, remote, upstream_slot};
 pub use view::requests::UserRequests;
 pub use view::{
     ArchiveFacts, ArchiveNeed, Awaited, Checkpointer, Control, ControlState, Countdown, Crashes, DataDir, DataVerdict,

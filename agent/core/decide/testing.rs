@@ -158,6 +158,14 @@ pub fn add_member(view: &mut View, name: &str, host: &str) {
     view.dcs.cluster.as_mut().unwrap().members.insert(name.into(), member);
 }
 
+pub fn set_site(view: &mut View, name: &str, site: Option<&str>) {
+    let site = site.map(str::to_owned);
+    if name == view.me.name {
+        view.me.site.clone_from(&site);
+    }
+    view.dcs.cluster.as_mut().unwrap().members[name].data.site = site;
+}
+
 pub fn lead_by(view: &mut View, name: &str) {
     let session = if name == "pg1" { SESSION } else { OTHER };
     view.dcs.cluster.as_mut().unwrap().leader = Some(LeaderKey { name: name.into(), session, created: 1 });

@@ -13,6 +13,9 @@ pub struct Failover {
     /// The new leader; by default, any node that can take over.
     #[serde(rename = "member", skip_serializing_if = "Option::is_none")]
     pub candidate: Option<String>,
+    /// The site of the new leader, for a switchover without a candidate.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "super::site")]
+    pub site: Option<String>,
     /// ISO 8601 with a time zone; by default, immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scheduled_at: Option<String>,
@@ -26,6 +29,7 @@ impl Failover {
             return Failover {
                 leader: some(failover.leader),
                 candidate: some(failover.candidate),
+                site: some(failover.site),
                 scheduled_at: some(failover.scheduled_at),
             };
         }
@@ -34,11 +38,21 @@ impl Failover {
             return Failover::default();
         };
         let some = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
-        Failover { leader: some(leader), candidate: some(candidate), scheduled_at: None }
+        Failover { leader: some(leader), candidate: some(candidate), ..Failover::default() }
     }
 
     pub fn to_json(&self) -> String {
         json::compact(self)
+    }
+
+    /// The site to which the leader should move. A named candidate overrides it.
+    pub fn target_site(&self) -> Option<&str> {
+        self.site.as_deref().filter(|_| self.candidate.is_none())
+    }
+
+    /// The candidate or the site, as lists show it.
+    pub fn target(&self) -> Option<String> {
+        self.candidate.clone().or_else(|| Some(format!("site {}", self.site.as_ref()?)))
     }
 
     /// True if there is no request: the key is cleared by writing `{}`.

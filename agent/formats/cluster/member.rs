@@ -25,6 +25,8 @@ pub struct MemberData {
     pub role: String,
     /// The Patroni version with which this node is compatible, in numbers with dots.
     pub version: String,
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "super::site")]
+    pub site: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy_url: Option<String>,
     /// `false` on a leader from its promotion until the first checkpoint after it. Until then, pg_rewind must not use
@@ -135,6 +137,11 @@ impl MemberData {
             return "waiting for archive";
         }
         self.replication_state.as_ref().filter(|_| follows).unwrap_or(&self.state)
+    }
+
+    /// Whether it holds the lease, but its PostgreSQL is not a primary yet.
+    pub fn is_being_promoted(&self) -> bool {
+        self.role == MemberRole::Promoted.as_str()
     }
 
     pub fn is_running(&self) -> bool {

@@ -1,5 +1,5 @@
 //! Types for a cluster's data in the DCS: they parse and serialise the payload of each key in Patroni's format (see
-//! `patroni/dcs/__init__.py` of Patroni 4.1). No I/O.
+//! `patroni/dcs/__init__.py` of Patroni 5.0). No I/O.
 
 mod dynamic;
 mod failover;
@@ -21,7 +21,16 @@ pub use status::{IdleWal, Status};
 pub use sync::Sync;
 
 /// The version of Patroni whose protocol the agent implements. Other members and `patronictl` read it.
-pub const PATRONI_VERSION: &str = "4.1.5";
+pub const PATRONI_VERSION: &str = "5.0.0";
+
+/// Reads the name of a site. Patroni publishes `site: 1` as a number, which must not make the whole key unreadable.
+fn site<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    Ok(match serde::Deserialize::deserialize(deserializer)? {
+        serde_json::Value::Null => None,
+        serde_json::Value::String(name) => Some(name).filter(|name| !name.is_empty()),
+        other => Some(other.to_string()),
+    })
+}
 
 /// A payload and the version of its key, which is needed for compare-and-set: a znode's version in ZooKeeper, the
 /// revision of the last change in etcd.
@@ -90,7 +99,8 @@ impl Cluster {
     /// The member that holds the lease, while it is not a primary yet. A manual failover to it ends its wait for the archive.
     pub fn unpromoted_leader(&self) -> Option<&Member> {
         let leader = self.leader_member().filter(|_| !self.is_standby_cluster())?;
-        (leader.data.role == MemberRole::Replica.as_str()).then_some(leader)
+        let roles = [MemberRole::Replica, MemberRole::Promoted].map(MemberRole::as_str);
+        roles.contains(&leader.data.role.as_str()).then_some(leader)
     }
 
     /// The contents of the sync key; empty if the key does not exist.
@@ -108,6 +118,11 @@ impl Cluster {
     /// The request in the failover key, if there is one.
     pub fn failover(&self) -> Option<&Failover> {
         self.failover.as_ref().map(|failover| &failover.value).filter(|failover| !failover.is_empty())
+    }
+
+    /// The site of the leader, or of the last one.
+    pub fn current_site(&self) -> Option<&str> {
+        self.status.as_ref()?.value.current_site.as_deref()
     }
 
     /// The last WAL position that the leader published.

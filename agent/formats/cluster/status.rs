@@ -17,6 +17,9 @@ pub struct Status {
     /// Slots of absent members that are retained for some time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retain_slots: Option<Vec<String>>,
+    /// The leader's site, which an election prefers.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "super::site")]
+    pub current_site: Option<String>,
     /// Only while a standby may not have received it. Patroni neither writes nor reads this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub idle_wal: Option<IdleWal>,
@@ -67,5 +70,11 @@ mod tests {
     fn the_list_of_padding_of_version_0_5_does_not_hide_the_position() {
         let status = Status::parse(br#"{"optime":2040,"padding":[{"start":100,"end":1000}],"shut_down":true}"#);
         assert_eq!(status, Status { optime: Lsn(2040), shut_down: true, ..Status::default() });
+    }
+
+    #[test]
+    fn a_site_that_is_a_number_does_not_hide_the_position() {
+        let status = Status::parse(br#"{"optime":7,"current_site":1}"#);
+        assert_eq!((status.optime, status.current_site.as_deref()), (Lsn(7), Some("1")));
     }
 }

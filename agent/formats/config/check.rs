@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::address::bracketed;
 use super::reader::Reader;
-use super::{Address, Config, Error, dcs, dynamic};
+use super::{Address, Config, CrossSite, Error, cross_site, dcs, dynamic};
 
 /// The time limit for connecting to a server.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -46,6 +46,7 @@ pub(super) fn check(r: &Reader, config: &Config, ignore_listen_port: bool) -> Ve
         wrong.push(r.wrong(&SUPERUSER, "is missing"));
     }
     wrong.extend(values(r));
+    wrong.extend(missing_site(r, config));
     wrong.extend(super::misread::lost_passwords(r));
     wrong.extend(tags(r));
     wrong.extend(programs(r, config));
@@ -73,6 +74,26 @@ pub(super) fn values(r: &Reader) -> Vec<Error> {
     let cluster = cluster.into_iter().map(|mistake| mistake.below("dcs").below("bootstrap"));
     let all = cluster.chain(own.into_iter().map(|mistake| mistake.below("postgresql")));
     all.map(|mistake| r.wrong(&mistake.path.iter().map(String::as_str).collect::<Vec<_>>(), &mistake.reason)).collect()
+}
+
+/// An invalid value in `bootstrap.dcs` for which a warning is not enough: the cluster would promise less than the file says.
+pub(super) fn invalid_protection(r: &Reader) -> Option<Error> {
+    let mistakes = dynamic::mistakes(r.get(&["bootstrap", "dcs"])?.as_object()?);
+    for key in [cross_site::KEY, dynamic::MANAGE_SLOTS] {
+        if let Some(mistake) = mistakes.iter().find(|mistake| mistake.path == [key]) {
+            return Some(r.wrong(&["bootstrap", "dcs", key], &mistake.reason));
+        }
+    }
+    None
+}
+
+/// A leader without `site` cannot follow `synchronous_cross_site`.
+fn missing_site(r: &Reader, config: &Config) -> Option<Error> {
+    let needs_site = CrossSite::written_in(&config.bootstrap.dcs) != CrossSite::Any;
+    if !needs_site || config.site.is_some() {
+        return None;
+    }
+    Some(r.wrong(&["bootstrap", "dcs", cross_site::KEY], "needs `site` on every node, but this one has none"))
 }
 
 fn tags(r: &Reader) -> Vec<Error> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 
+use super::cross_site::CrossSite;
 use super::flag;
 use super::standby::StandbyCluster;
 use super::timing::Timing;
@@ -66,6 +67,8 @@ pub struct ClusterSettings {
     /// Always off in a standby cluster, which has no commits of its own.
     pub sync_mode: SyncMode,
     pub sync_node_count: usize,
+    /// `synchronous_cross_site`.
+    pub cross_site: CrossSite,
     pub is_standby_cluster: bool,
     pub failsafe_mode: bool,
     pub pause: bool,
@@ -85,6 +88,7 @@ impl ClusterSettings {
             retry_timeout: Duration::from_secs(timing.retry_timeout),
             sync_mode: if is_standby_cluster { SyncMode::Off } else { SyncMode::written_in(dynamic) },
             sync_node_count: node_count.unwrap_or(1).max(1) as usize,
+            cross_site: CrossSite::written_in(dynamic),
             is_standby_cluster,
             failsafe_mode: flag(dynamic.get("failsafe_mode")).unwrap_or(false),
             pause: flag(dynamic.get("pause")).unwrap_or(false),

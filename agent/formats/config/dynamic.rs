@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::timing::Timing;
 use super::units::{Quantity, whole};
-use super::{options, parameters, slots, standby, takeover_after};
+use super::{cross_site, options, parameters, slots, standby, takeover_after};
 
 /// A value that has no effect or an unexpected one.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +44,8 @@ enum Rule {
 
 use Rule::{Checked, Flag, Lines, Mapping, Names, Number, Options, SyncMode, Text};
 
+pub(super) const MANAGE_SLOTS: &str = "manage_synchronized_standby_slots";
+
 const CLUSTER: &[(&str, Rule)] = &[
     ("ttl", Number(Quantity::Seconds, 20)),
     ("loop_wait", Number(Quantity::Seconds, 1)),
@@ -61,6 +63,8 @@ const CLUSTER: &[(&str, Rule)] = &[
     ("synchronous_mode", SyncMode),
     ("synchronous_mode_strict", Flag),
     ("synchronous_node_count", Number(Quantity::Pieces, 1)),
+    (cross_site::KEY, Checked(cross_site::mistakes)),
+    (MANAGE_SLOTS, Flag),
     ("failsafe_mode", Flag),
     ("takeover_after", Checked(takeover_after::mistakes)),
     ("takeover_asynchronous", Flag),
@@ -101,11 +105,21 @@ const POSTGRESQL: &[(&str, Rule)] = &[
     ("pg_ident_primary", Lines),
     ("pg_ident_replica", Lines),
     ("pg_ident_standby_leader", Lines),
+    ("pg_hosts", Lines),
+    ("pg_hosts_primary", Lines),
+    ("pg_hosts_replica", Lines),
+    ("pg_hosts_standby_leader", Lines),
 ];
 
 /// Returns all invalid values in a dynamic configuration.
 pub fn mistakes(dynamic: &Map<String, Value>) -> Vec<Mistake> {
-    of_keys(dynamic, CLUSTER)
+    let mut wrong = of_keys(dynamic, CLUSTER);
+    let use_slots = dynamic.get("postgresql").and_then(|section| section.get("use_slots"));
+    if super::flag(dynamic.get(MANAGE_SLOTS)) == Some(true) && super::flag(use_slots) == Some(false) {
+        let reason = "needs `postgresql.use_slots`: without it the standbys have no slots to wait for";
+        wrong.push(Mistake::here(reason.into()).below(MANAGE_SLOTS));
+    }
+    wrong
 }
 
 /// Returns the invalid values in the `postgresql` section of a node's own file. Parameters that only the dynamic
@@ -138,8 +152,12 @@ fn has_set(patch: &Map<String, Value>, path: &[String]) -> bool {
 pub fn warn(dynamic: &Map<String, Value>, before: Option<&Map<String, Value>>) {
     let known = before.map(mistakes).unwrap_or_default();
     for mistake in mistakes(dynamic).iter().filter(|mistake| !known.contains(mistake)) {
-        let is_kept = mistake.path == ["postgresql"] || mistake.path == ["postgresql", "parameters"];
-        let instead = if is_kept { "keeps the former value" } else { "uses the default or the nearest valid value" };
+        let instead = match mistake.path.join(".").as_str() {
+            "postgresql" | "postgresql.parameters" => "keeps the former value",
+            cross_site::KEY => "keeps `remote_only` if that was in force, and otherwise uses `prefer_remote`",
+            MANAGE_SLOTS => "treats it as true, so logical consumers may have to wait",
+            _ => "uses the default or the nearest valid value",
+        };
         tracing::warn!("invalid value in the dynamic configuration: {mistake}. The agent {instead}");
     }
     if let Some(conflict) =

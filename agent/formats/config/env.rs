@@ -25,7 +25,7 @@ type Settings = &'static [(&'static str, Kind)];
 
 /// A prefix, the section that its variables set, and their names.
 const SECTIONS: &[(&str, &str, Settings)] = &[
-    ("", "", &[("name", Text), ("namespace", Text), ("scope", Text)]),
+    ("", "", &[("name", Text), ("namespace", Text), ("scope", Text), ("site", Text)]),
     (
         "RESTAPI_",
         "restapi",
@@ -129,6 +129,9 @@ const SECTIONS: &[(&str, &str, Settings)] = &[
             ("cacert", Text),
             ("cert", Text),
             ("key", Text),
+            ("verify", Bool),
+            ("verify_hostname", Bool),
+            ("hostname_checks_common_name", Bool),
         ],
     ),
     // DCSs that are not supported. They are read so that the message names them.

@@ -19,6 +19,21 @@ pub struct Etcd {
     /// `None` for the CAs of the system.
     pub cacert: Option<PathBuf>,
     pub identity: Option<Identity>,
+    pub server_check: ServerCheck,
+}
+
+/// What is verified of a server's certificate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum ServerCheck {
+    /// `verify: false`.
+    Nothing,
+    /// `verify_hostname: false`: a trusted CA has signed it, for whichever host.
+    Issuer,
+    /// It is signed, and one of its alternative names is the host.
+    #[default]
+    IssuerAndName,
+    /// `hostname_checks_common_name: true`: without alternative names, its common name counts.
+    IssuerAndCommonName,
 }
 
 /// A domain whose SRV records name the servers.
@@ -89,7 +104,23 @@ pub(super) fn etcd(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Etcd, Erro
         are_proxies: setting == Some("proxy") || r.flag(&["etcd3", "use_proxies"])?.unwrap_or(false),
         cacert: r.path(&["etcd3", "cacert"])?,
         identity: identity.transpose()?,
+        server_check: server_check(r, warnings)?,
     })
+}
+
+fn server_check(r: &Reader, warnings: &mut Vec<Warning>) -> Result<ServerCheck, Error> {
+    if r.flag(&["etcd3", "verify"])? == Some(false) {
+        let risk = "is off: any server that answers at etcd's address gets the login and the cluster's keys";
+        warnings.extend(Warning::of(r.wrong(&["etcd3", "verify"], risk)));
+        return Ok(ServerCheck::Nothing);
+    }
+    if r.flag(&["etcd3", "verify_hostname"])? == Some(false) {
+        return Ok(ServerCheck::Issuer);
+    }
+    if r.flag(&["etcd3", "hostname_checks_common_name"])? == Some(true) {
+        return Ok(ServerCheck::IssuerAndCommonName);
+    }
+    Ok(ServerCheck::IssuerAndName)
 }
 
 fn domain(r: &Reader) -> Result<Option<Domain>, Error> {
@@ -219,5 +250,18 @@ mod tests {
         let error = section("etcd3: {url: 'ftp://u:secret@a'}", &[]).unwrap_err();
         assert!(error.contains("`etcd3.url` must contain") && !error.contains("secret"), "{error}");
         assert!(section("etcd3: {protocol: ssl, host: a}", &[]).unwrap_err().contains("not `ssl`"));
+    }
+
+    #[test]
+    fn verify_overrides_the_other_checks_of_a_certificate() {
+        let check = |keys: &str| {
+            let text = format!("scope: a\netcd3: {{host: h, {keys}}}");
+            let merged = super::super::merged(&[("f".into(), text)], &[]).unwrap();
+            server_check(&merged.reader(), &mut Vec::new()).unwrap()
+        };
+        assert_eq!(check("verify: false, verify_hostname: true"), ServerCheck::Nothing);
+        assert_eq!(check("verify_hostname: false, hostname_checks_common_name: true"), ServerCheck::Issuer);
+        assert_eq!(check("hostname_checks_common_name: true"), ServerCheck::IssuerAndCommonName);
+        assert_eq!(check("verify: true"), ServerCheck::IssuerAndName);
     }
 }

@@ -19,9 +19,10 @@ use super::sample::{PLACEHOLDER, apply_environment, template, this_machine};
 pub struct Running {
     /// Parameters that are not at their default, and those of [`required`].
     pub parameters: Vec<(String, String)>,
-    /// The lines of pg_hba.conf and pg_ident.conf, if they are in the data directory.
+    /// The lines of pg_hba.conf, pg_ident.conf and pg_hosts.conf, if they are in the data directory.
     pub hba: Vec<String>,
     pub ident: Vec<String>,
+    pub hosts: Vec<String>,
     /// The folder with PostgreSQL's programs.
     pub bin_dir: PathBuf,
     /// The user and port that were used to connect.
@@ -31,7 +32,7 @@ pub struct Running {
 
 /// Parameters that are always read.
 pub fn required() -> impl Iterator<Item = &'static str> {
-    ["hba_file", "ident_file", "config_file", "data_directory", VERSION]
+    ["hba_file", "ident_file", "hosts_file", "config_file", "data_directory", VERSION]
         .into_iter()
         .chain(CMDLINE_OPTIONS.iter().copied())
 }
@@ -41,7 +42,7 @@ const VERSION: &str = "server_version_num";
 const NEWER_OPTIONS: [(&str, u32); 2] = [("sslcrldir", 140_000), ("sslnegotiation", 170_000)];
 
 /// Parameters that stay in the node's file.
-const LOCAL: [&str; 8] = [
+const LOCAL: [&str; 9] = [
     "archive_command",
     "restore_command",
     "archive_cleanup_command",
@@ -49,6 +50,7 @@ const LOCAL: [&str; 8] = [
     "ssl_passphrase_command",
     "hba_file",
     "ident_file",
+    "hosts_file",
     "config_file",
 ];
 /// Settings of a standby, which the agent manages itself.
@@ -99,7 +101,7 @@ fn apply_running(value: &mut Value, running: &Running, address: &str) {
     section["parameters"] =
         local.into_iter().map(|(name, text)| (name.clone(), text.as_str().into())).collect::<Map<_, _>>().into();
     remove(section, "pg_hba");
-    for (name, lines) in [("pg_hba", &running.hba), ("pg_ident", &running.ident)] {
+    for (name, lines) in [("pg_hba", &running.hba), ("pg_ident", &running.ident), ("pg_hosts", &running.hosts)] {
         if !lines.is_empty() {
             section[name] = json!(lines);
         }

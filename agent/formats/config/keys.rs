@@ -12,9 +12,12 @@ pub struct Section {
     pub keys: &'static [&'static str],
 }
 
+/// The keys that only labrun-agent reads; Patroni ignores them. All of them belong to the dynamic configuration.
+pub const OWN_KEYS: &[&str] = &["pooler_pause_timeout", "takeover_after", "takeover_asynchronous"];
+
 /// All sections with a fixed set of keys. Sections that are not listed accept any key (`postgresql.parameters`,
-/// `tags`). From the documentation of Patroni 4.1, "YAML Configuration Settings" and "Dynamic Configuration Settings",
-/// and the keys of its next version that the agent supports.
+/// `tags`). From the documentation of Patroni 5.0, "YAML Configuration Settings" and "Dynamic Configuration Settings",
+/// and the [`OWN_KEYS`].
 pub const SECTIONS: &[Section] = &[
     Section {
         path: "",
@@ -22,6 +25,7 @@ pub const SECTIONS: &[Section] = &[
             "scope",
             "name",
             "namespace",
+            "site",
             "restapi",
             "ctl",
             "log",
@@ -81,6 +85,9 @@ pub const SECTIONS: &[Section] = &[
             "cacert",
             "cert",
             "key",
+            "verify",
+            "verify_hostname",
+            "hostname_checks_common_name",
         ],
     },
     Section {
@@ -119,6 +126,10 @@ pub const SECTIONS: &[Section] = &[
             "pg_ident_primary",
             "pg_ident_replica",
             "pg_ident_standby_leader",
+            "pg_hosts",
+            "pg_hosts_primary",
+            "pg_hosts_replica",
+            "pg_hosts_standby_leader",
         ],
     },
     Section {
@@ -168,6 +179,10 @@ pub const SECTIONS: &[Section] = &[
             "pg_ident_primary",
             "pg_ident_replica",
             "pg_ident_standby_leader",
+            "pg_hosts",
+            "pg_hosts_primary",
+            "pg_hosts_replica",
+            "pg_hosts_standby_leader",
         ],
     },
     Section { path: "postgresql.authentication", keys: &["superuser", "replication", "rewind"] },
@@ -201,6 +216,7 @@ pub const SECTIONS: &[Section] = &[
         keys: &[
             "host",
             "port",
+            "application_name",
             "primary_slot_name",
             "create_replica_methods",
             "restore_command",
@@ -245,6 +261,8 @@ const DYNAMIC: &[&str] = &[
     "synchronous_mode",
     "synchronous_mode_strict",
     "synchronous_node_count",
+    "synchronous_cross_site",
+    "manage_synchronized_standby_slots",
     "failsafe_mode",
     "takeover_after",
     "takeover_asynchronous",
@@ -375,5 +393,15 @@ mod tests {
         assert!(found[0].ends_with("(did you mean `parameters`?)") && found[1].contains("top level"), "{found:?}");
         let shared = "bootstrap: {dcs: {postgresql: {basebackup_slow: {command: c}, parameters_replica: {a: 1}}}}\n";
         assert_eq!(complaints(shared), Vec::<String>::new());
+    }
+
+    #[test]
+    fn the_keys_of_patroni_5_are_known() {
+        let text = "site: a\netcd3: {verify: true, verify_hostname: true, hostname_checks_common_name: true}\n\
+            postgresql: {pg_hosts: [a], pg_hosts_replica: [b]}\n\
+            bootstrap: {dcs: {synchronous_cross_site: any, manage_synchronized_standby_slots: true, \
+            standby_cluster: {application_name: a}, postgresql: {pg_hosts_primary: [a]}}}\n";
+        assert_eq!(complaints(text), Vec::<String>::new());
+        assert!(OWN_KEYS.iter().all(|key| DYNAMIC.contains(key)));
     }
 }

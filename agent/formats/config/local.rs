@@ -22,6 +22,8 @@ pub struct Config {
     pub scope: String,
     pub name: String,
     pub namespace: String,
+    /// The place that can fail as a whole, such as a data centre.
+    pub site: Option<String>,
     pub restapi: RestApi,
     /// How to connect to the REST API of other members.
     pub peers: PeerAccess,
@@ -104,7 +106,7 @@ impl Config {
     }
 }
 
-/// The name that stands for no standby in `synchronous_standby_names`; Patroni's next version uses the same.
+/// The name that stands for no standby in `synchronous_standby_names`; Patroni 5 uses the same.
 pub const NOBODY: &str = "__patroni_strict_sync_replica_placeholder__";
 
 /// Why a node with this name cannot be a synchronous standby.
@@ -127,6 +129,11 @@ pub(super) fn from_value(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Conf
     }
     if let Some(fault) = standby_name_fault(&name) {
         warnings.extend(Warning::of(r.wrong(&["name"], &format!("{fault}: this node cannot be synchronous"))));
+    }
+    let site = r.text(&["site"])?;
+    // An unset variable in a template would otherwise take the node out of its site.
+    if site.as_ref().is_some_and(String::is_empty) {
+        return Err(r.wrong(&["site"], "must not be empty: give it a name, or remove it"));
     }
     let dcs = dcs::dcs(r, warnings)?;
     let mut postgresql = r.map(&["postgresql"])?;
@@ -163,6 +170,7 @@ pub(super) fn from_value(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Conf
         scope,
         watchdog,
         name,
+        site,
         namespace: r.text(&["namespace"])?.unwrap_or_else(|| "service".into()),
         restapi: restapi::restapi(r, rest_listen, rest_connect)?,
         peers: restapi::peers(r)?,

@@ -7,6 +7,7 @@ mod check;
 mod cluster;
 mod cluster_settings;
 mod connect;
+mod cross_site;
 mod dcs;
 pub mod dynamic;
 mod env;
@@ -44,10 +45,11 @@ pub use address::Address;
 pub use cluster::{ClusterAccess, OperatorAccess, StoreAddress};
 pub use cluster_settings::{ClusterSettings, SyncMode};
 pub use connect::{CONNECT_OPTIONS, ConnectOptions};
+pub use cross_site::CrossSite;
 pub use dcs::{Dcs, ETCD_V2};
 pub use env::{environment, is_in_environment, is_patroni_variable};
 pub use error::{Error, Invalid, Warning};
-pub use etcd::{Domain, Endpoint, Etcd};
+pub use etcd::{Domain, Endpoint, Etcd, ServerCheck};
 pub use local::{Authentication, Bootstrap, Config, Credentials, NOBODY, standby_name_fault};
 pub use log::{Json, Level, Log};
 pub use options::ListOption;
@@ -214,11 +216,15 @@ impl Merged {
         Ok((config, warnings))
     }
 
-    /// Also refuses the example's password, and warns about values that have no effect.
+    /// Also refuses the example's password and invalid settings that protect data, and warns about other values that have
+    /// no effect.
     fn checked_config(&self) -> Result<(Config, Vec<Warning>), Error> {
         let (config, mut warnings) = self.config()?;
         let placeholders = placeholder::find(&self.reader(), &config);
         if let Some(error) = placeholders.refused.into_iter().next() {
+            return Err(error);
+        }
+        if let Some(error) = check::invalid_protection(&self.reader()) {
             return Err(error);
         }
         warnings.extend(placeholders.in_use);

@@ -52,14 +52,14 @@ impl Section<'_> {
 
     /// Whether a setting such as `parameters_replica` exists for this role.
     pub(super) fn is_specific(&self) -> bool {
-        ["parameters", "pg_hba", "pg_ident"].iter().any(|key| self.of_role(key).is_some())
+        ["parameters", "pg_hba", "pg_ident", "pg_hosts"].iter().any(|key| self.of_role(key).is_some())
     }
 
     pub(super) fn flag(&self, key: &str) -> Option<bool> {
         super::flag(self.get(key))
     }
 
-    /// `pg_hba` or `pg_ident`. The lines for the role replace the common ones.
+    /// `pg_hba`, `pg_ident` or `pg_hosts`. The lines for the role replace the common ones.
     pub(super) fn lines(&self, key: &str) -> Option<Vec<String>> {
         let lines = self.of_role(key).filter(|lines| lines.is_array()).or_else(|| self.get(key))?.as_array()?;
         let lines: Vec<_> = lines.iter().filter_map(|line| line.as_str().map(str::to_owned)).collect();
@@ -94,7 +94,7 @@ impl Section<'_> {
         // PostgreSQL would look for these files in the agent's working directory.
         let dir = self.own.get("config_dir").and_then(Value::as_str).filter(|dir| !dir.is_empty());
         let dir = dir.map_or(data_dir, Path::new);
-        for name in ["hba_file", "ident_file"] {
+        for name in ["hba_file", "ident_file", "hosts_file"] {
             if let Some(file) = parameters.get_mut(name) {
                 *file = dir.join(&*file).display().to_string();
             }

@@ -7,6 +7,8 @@ use serde_json::{Map, Value};
 
 use super::Config;
 use super::cluster_settings::{ClusterSettings, SyncMode};
+use super::cross_site::{self, CrossSite};
+use super::dynamic::MANAGE_SLOTS;
 use super::options::{self, ListOption, list_options};
 use super::parameters::Parameters;
 use super::scripts::{Hooks, ReplicaMethod};
@@ -42,6 +44,10 @@ pub struct Settings {
     pub pooler_pause_timeout: Duration,
     pub sync_mode: SyncMode,
     pub sync_node_count: usize,
+    /// `synchronous_cross_site`.
+    pub cross_site: CrossSite,
+    /// Whether `synchronized_standby_slots` follows `synchronous_standby_names`. Only in synchronous mode.
+    pub manages_synchronized_slots: bool,
     /// Pause (maintenance mode): the agent only observes.
     pub pause: bool,
     /// How long the slot of an absent member is retained.
@@ -53,7 +59,7 @@ pub struct Settings {
     pub rewind: Vec<ListOption>,
     /// The `postgresql` section of the dynamic configuration.
     pub shared: Arc<Value>,
-    /// The role that `parameters`, `pg_hba` and `pg_ident` are for.
+    /// The role that `parameters`, `pg_hba`, `pg_ident` and `pg_hosts` are for.
     pub role: MemberRole,
     /// All PostgreSQL parameters.
     pub parameters: Parameters,
@@ -63,6 +69,8 @@ pub struct Settings {
     pub pg_hba: Option<Vec<String>>,
     /// Replaces pg_ident.conf, if set.
     pub pg_ident: Option<Vec<String>>,
+    /// Replaces pg_hosts.conf, if set, since PostgreSQL 19.
+    pub pg_hosts: Option<Vec<String>>,
     /// The file that postgresql.conf includes instead of its former self.
     pub custom_conf: Option<String>,
     /// The methods to create a replica, in the order in which they are tried.
@@ -124,6 +132,8 @@ impl Settings {
             pooler_pause_timeout: super::pooler_pause_timeout::of(dynamic),
             sync_mode: cluster.sync_mode,
             sync_node_count: cluster.sync_node_count,
+            cross_site: cluster.cross_site,
+            manages_synchronized_slots: cluster.sync_mode.is_on() && protection(dynamic.get(MANAGE_SLOTS)),
             pause: cluster.pause,
             member_slots_ttl: Duration::from_secs(number("member_slots_ttl").unwrap_or(1800)),
             max_timelines_history: count("max_timelines_history").unwrap_or(0).max(0) as usize,
@@ -137,6 +147,7 @@ impl Settings {
             accepted: Arc::default(),
             pg_hba: section.lines("pg_hba"),
             pg_ident: section.lines("pg_ident"),
+            pg_hosts: section.lines("pg_hosts"),
             custom_conf: section.get("custom_conf").and_then(Value::as_str).map(str::to_owned),
             replica_methods: section.replica_methods(),
             basebackup: list_options(section.get("basebackup")),
@@ -160,10 +171,13 @@ impl Settings {
         if former == role || !section.is_specific() && !(Section { role: former, ..section }).is_specific() {
             return false;
         }
-        let new = (section.parameters(config), section.lines("pg_hba"), section.lines("pg_ident"));
-        let differs = (&new.0, &new.1, &new.2) != (&self.parameters, &self.pg_hba, &self.pg_ident);
+        let parameters = section.parameters(config);
+        let files = ["pg_hba", "pg_ident", "pg_hosts"].map(|key| section.lines(key));
+        let differs =
+            parameters != self.parameters || files.each_ref() != [&self.pg_hba, &self.pg_ident, &self.pg_hosts];
         if differs {
-            (self.parameters, self.pg_hba, self.pg_ident) = new;
+            self.parameters = parameters;
+            [self.pg_hba, self.pg_ident, self.pg_hosts] = files;
             self.accepted = Arc::default();
         }
         differs
@@ -181,8 +195,22 @@ impl Settings {
             }
             _ => {}
         }
+
+        // A misspelt value counts as `prefer_remote`, which would promise less than this one.
+        if self.cross_site == CrossSite::RemoteOnly
+            && let Some(value) = dynamic.get_mut(cross_site::KEY)
+            && !value.is_null()
+            && CrossSite::parse(value).is_none()
+        {
+            *value = self.cross_site.as_str().into();
+        }
         dynamic
     }
+}
+
+/// A flag that protects data, and is off by default. An invalid value turns it on.
+fn protection(value: Option<&Value>) -> bool {
+    value.is_some_and(|value| !value.is_null() && flag(Some(value)) != Some(false))
 }
 
 pub fn flag(value: Option<&Value>) -> Option<bool> {

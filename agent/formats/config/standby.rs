@@ -12,6 +12,8 @@ pub struct StandbyCluster {
     /// The remote primary: one or more hosts, separated by commas. If `None`, WAL comes only from `restore_command`.
     pub host: Option<String>,
     pub port: u16,
+    /// The name under which nodes stream from the remote primary; by default, their own.
+    pub application_name: Option<String>,
     /// The slot on the remote primary.
     pub slot: Option<String>,
     pub restore_command: Option<String>,
@@ -32,13 +34,14 @@ impl StandbyCluster {
         if ["host", "port", "restore_command"].iter().all(|key| own(key).is_none()) {
             return None;
         }
-        let port = own("port").and_then(|port| port.parse().ok()).unwrap_or(5432);
+        let port = own("port").and_then(|ports| common_port(&ports)).unwrap_or(5432);
         let methods = section.get("create_replica_methods").and_then(Value::as_array);
         let methods: Vec<_> = methods.into_iter().flatten().filter_map(Value::as_str).collect();
         let methods = if methods.is_empty() { vec!["basebackup"] } else { methods };
         Some(StandbyCluster {
             host: own("host"),
             port,
+            application_name: own("application_name"),
             slot: own("primary_slot_name"),
             restore_command: own("restore_command"),
             archive_cleanup_command: own("archive_cleanup_command"),
@@ -46,6 +49,13 @@ impl StandbyCluster {
             replica_methods: methods.into_iter().map(|name| ReplicaMethod::new(name, method(name))).collect(),
         })
     }
+}
+
+/// A port, or a list that has the same one for each host.
+fn common_port(ports: &str) -> Option<u16> {
+    let mut ports = ports.split(',').map(|port| port.trim().parse::<u16>().ok());
+    let first = ports.next()?.filter(|port| *port > 0)?;
+    ports.all(|port| port == Some(first)).then_some(first)
 }
 
 /// Returns the mistakes in the section.
@@ -56,15 +66,24 @@ pub(super) fn mistakes(section: &Value) -> Vec<Mistake> {
     if !map.values().all(Value::is_null) && ["host", "port", "restore_command"].iter().all(|key| given(key).is_none()) {
         wrong.push(Mistake::here("needs `host`, `port` or `restore_command`: without them it has no effect".into()));
     }
-    let is_port = |port: &Value| text(port).is_some_and(|port| port.parse().is_ok_and(|port: u16| port > 0));
+    let is_port = |port: &Value| text(port).is_some_and(|ports| common_port(&ports).is_some());
     if let Some(port) = given("port").filter(|port| !is_port(port)) {
-        wrong.push(Mistake::here(must_be("a port number", port)).below("port"));
+        let is_list = text(port).is_some_and(|ports| ports.contains(','));
+        let expected = if is_list { "the same port number for all hosts" } else { "a port number" };
+        wrong.push(Mistake::here(must_be(expected, port)).below("port"));
     }
     let is_list = |list: &Value| list.as_array().is_some_and(|names| names.iter().all(Value::is_string));
     if let Some(list) = given("create_replica_methods").filter(|list| !is_list(list)) {
         wrong.push(Mistake::here(must_be("a list of names", list)).below("create_replica_methods"));
     }
-    let texts = ["host", "primary_slot_name", "restore_command", "archive_cleanup_command", "recovery_min_apply_delay"];
+    let texts = [
+        "host",
+        "application_name",
+        "primary_slot_name",
+        "restore_command",
+        "archive_cleanup_command",
+        "recovery_min_apply_delay",
+    ];
     for (key, value) in texts.iter().filter_map(|key| Some((*key, given(key)?))) {
         if text(value).is_none() {
             wrong.push(Mistake::here(must_be("a string", value)).below(key));

@@ -2,6 +2,7 @@
 
 use super::node::Agent;
 use super::{jobs, promise};
+use crate::api::peers;
 use crate::config::SyncMode;
 use crate::controller::{Effect, Event};
 use crate::decide::{self, Job, Permit};
@@ -107,8 +108,12 @@ impl Agent {
             guarded: self.guard.last(),
         };
         let events = self.events.clone();
+        let access = self.peers.borrow().clone();
         let task = async move {
             let result = jobs::run(&context, &job, planned).await;
+            if matches!(job, Job::Promote) && result.is_ok() {
+                peers::wake(&access, decide::members_to_wake(&context.views.borrow()));
+            }
             let _ = events.send(super::Event::JobDone { id, job, result }).await;
         };
         self.job = Some(crate::task::spawn(task).abort_handle());

@@ -55,12 +55,14 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
     let running = postmaster::find(&config.data_dir).map_err(|error| std::io::Error::other(error.to_string()))?;
     let (sessions, listed_at) = identity::recorded_sessions(&config).unwrap_or_default();
     let now = clock::now();
+    let dynamic = cached_dynamic(&config);
+    let settings = config::Settings::new(&config, dynamic.as_ref().map_or(&config.bootstrap.dcs, |saved| &saved.0));
     let found = Found {
         inspection,
         postmaster: running.as_ref().map(|postmaster| postmaster.pid),
-        dynamic: cached_dynamic(&config),
+        dynamic,
         initialize_created: datadir::bootstrap_of(&config),
-        standby_of: chores::standby(&config),
+        standby_of: chores::standby(&config, &settings),
         failsafe_promise: promise::load(&promise::path(&config), now),
         sessions,
         listed_at: listed_at.clone(),

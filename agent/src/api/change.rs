@@ -30,6 +30,7 @@ pub(super) enum Call {
     Failover,
     CancelSwitchover,
     Failsafe,
+    Wakeup,
     Takeover,
     Archive,
     Pooler,
@@ -51,6 +52,7 @@ impl Call {
             ("POST", "failover") => Call::Failover,
             ("DELETE", "switchover") => Call::CancelSwitchover,
             ("POST", "failsafe") => Call::Failsafe,
+            ("POST", "wakeup") => Call::Wakeup,
             ("POST", "takeover") => Call::Takeover,
             ("POST", "archive") => Call::Archive,
             ("POST", "pooler") => Call::Pooler,
@@ -99,6 +101,8 @@ pub(super) async fn perform(call: Call, request: &mut http::Request, shared: &Sh
         // Citus is not supported, so there is nothing to do.
         Call::Citus | Call::Mpp => request.json(false).await.map(|_| Answer::text(200, "OK")),
         Call::Failsafe => failsafe(request, shared).await,
+        // A new leader asks Patroni to read the keys. This agent watches them, and has nothing to catch up on.
+        Call::Wakeup => Ok(Answer::text(200, "OK")),
         Call::Takeover => takeover(request, shared).await,
         Call::Archive => Ok(archive(request, shared).await),
         Call::Pooler => shared.poolers.respond(request).await,

@@ -16,7 +16,7 @@ pub fn cluster(cluster: &Cluster, scope: &str, pause: bool) -> Value {
     if let Some(failover) = cluster.failover().filter(|failover| failover.scheduled_at.is_some()) {
         let mut scheduled = Map::new();
         scheduled.insert("at".into(), json!(failover.scheduled_at));
-        for (key, name) in [("from", &failover.leader), ("to", &failover.candidate)] {
+        for (key, name) in [("from", &failover.leader), ("to", &failover.target())] {
             if let Some(name) = name {
                 scheduled.insert(key.into(), name.clone().into());
             }
@@ -33,6 +33,7 @@ fn row(cluster: &Cluster, member: &Member) -> Value {
     let leads = cluster.leader_name() == Some(&member.name);
     let role = match (leads, sync.has_standby(&member.name)) {
         (true, _) if cluster.is_standby_cluster() => "standby_leader",
+        (true, _) if data.is_being_promoted() => "promoted",
         (true, _) => "leader",
         (false, true) if cluster.is_quorum_mode() => "quorum_standby",
         (false, true) => "sync_standby",
@@ -61,6 +62,9 @@ fn row(cluster: &Cluster, member: &Member) -> Value {
     }
     if !data.tags.is_empty() {
         put("tags", json!(data.tags));
+    }
+    if let Some(site) = &data.site {
+        put("site", site.clone().into());
     }
     if !leads {
         let end = cluster.optime();

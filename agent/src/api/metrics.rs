@@ -10,9 +10,19 @@ use crate::decide::{self, Role, Server};
 type Metric = (&'static str, &'static str, &'static str, String);
 
 pub(super) fn metrics(health: &Health, scope: &str) -> String {
-    let labels = format!("{{scope=\"{scope}\",name=\"{}\"}}", health.view.me.name);
+    lines(values(health), scope, &health.view.me.name)
+}
+
+/// The metric of a REST API with TLS. `expiry` is in seconds since 1970.
+pub(super) fn certificate(expiry: u64, scope: &str, node: &str) -> String {
+    let help = "When the certificate of the REST API expires, in seconds since 1970.";
+    lines(vec![("restapi_certificate_expiry", help, "gauge", expiry.to_string())], scope, node)
+}
+
+fn lines(metrics: Vec<Metric>, scope: &str, node: &str) -> String {
+    let labels = format!("{{scope=\"{scope}\",name=\"{node}\"}}");
     let mut text = String::new();
-    for (name, help, kind, value) in values(health) {
+    for (name, help, kind, value) in metrics {
         let _ = writeln!(text, "# HELP patroni_{name} {help}\n# TYPE patroni_{name} {kind}");
         let _ = writeln!(text, "patroni_{name}{labels} {value}");
     }
@@ -36,7 +46,7 @@ fn values(health: &Health) -> Vec<Metric> {
     let failsafe = view.dcs.cluster.as_ref().and_then(|cluster| cluster.failsafe.as_ref());
     let me = MemberData { tags: view.me.tags.clone(), ..MemberData::default() };
     vec![
-        ("version", "Patroni semver without periods.", "gauge", "040105".into()),
+        ("version", "Patroni semver without periods.", "gauge", "050000".into()),
         ("postgres_running", "Value is 1 if Postgres is running, 0 otherwise.", "gauge", flag(running)),
         ("postmaster_start_time", "Epoch seconds since Postgres started.", "gauge", epoch(&server.start_time)),
         ("primary", "Value is 1 if this node is the leader, 0 otherwise.", "gauge", flag(health.primary())),

@@ -76,6 +76,18 @@ pub async fn ask(access: &Access, peers: Vec<(String, String, AnswerLimits)>) ->
     Peers { asked, answers }
 }
 
+/// Tells these members that this node has been promoted, and does not wait for their answers.
+pub fn wake(access: &Access, api_urls: Vec<String>) {
+    for api_url in api_urls {
+        let Some(base) = api_url.strip_suffix("/patroni") else { continue };
+        let url = format!("{base}/wakeup");
+        let access = access.clone();
+        crate::task::spawn(async move {
+            call(&access, "POST", &url, None).await;
+        });
+    }
+}
+
 /// Sends a request with our credentials, with a time limit of 2 s. `body` is JSON.
 pub async fn call(access: &Access, method: &str, url: &str, body: Option<String>) -> Option<Reply> {
     call_within(LIMIT, access, method, url, body).await

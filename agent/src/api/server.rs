@@ -10,10 +10,10 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 
 use super::access::{Access, Caller};
-use super::answer::Answer;
+use super::answer::{Answer, Body};
 use super::connections::{ConnectionSlot, Connections};
 use super::http::{self, Client, Stream};
-use super::{Shared, change, listener, read};
+use super::{Shared, change, listener, metrics, read};
 use crate::config::{Address, RestApi};
 use crate::tls;
 
@@ -26,6 +26,8 @@ pub struct Rest {
     listen: Address,
     pub(super) access: Access,
     acceptor: Option<TlsAcceptor>,
+    /// When the acceptor's certificate expires. The file may have a newer one until the next reload.
+    certificate_expiry: Option<u64>,
     extra_headers: Vec<(String, String)>,
     server: String,
 }
@@ -38,6 +40,7 @@ impl Rest {
             listen: rest.listen.clone(),
             access: Access::new(rest).await,
             acceptor,
+            certificate_expiry: rest.tls.as_ref().and_then(|tls| labrun_tls::pem::expiry(&tls.identity.certfile)),
             extra_headers: rest.extra_headers.clone(),
             server: rest.server.clone(),
         })
@@ -135,7 +138,11 @@ async fn respond(
 ) -> Answer {
     if matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
         request.is_complete();
-        return read::respond(request, shared).await;
+        let mut answer = read::respond(request, shared).await;
+        if let (Body::Metrics(text), Some(expiry)) = (&mut answer.body, rest.certificate_expiry) {
+            text.push_str(&metrics::certificate(expiry, &shared.scope, &shared.view.borrow().me.name));
+        }
+        return answer;
     }
     let Some(call) = change::Call::of(&request.method, request.route()) else {
         return Answer::error(501, &format!("Unsupported method ('{}')", request.method));

@@ -60,6 +60,9 @@ pub fn status(health: &Health, scope: &str) -> Value {
     if !tags.is_empty() {
         put("tags", json!(tags));
     }
+    if let Some(site) = &view.me.site {
+        put("site", site.clone().into());
+    }
     if let Some(identifier) = view.pg.data.system_identifier() {
         put("database_system_identifier", identifier.to_string().into());
     }

@@ -20,6 +20,8 @@ struct Handover {
     switchover: bool,
     leader: Option<String>,
     candidate: Option<String>,
+    /// Only without a candidate.
+    site: Option<String>,
     schedule: Option<schedule::Scheduled>,
 }
 
@@ -34,10 +36,11 @@ pub(super) async fn ask(switchover: bool, request: &mut http::Request, shared: &
     let view = current::or_last(shared).await;
     let handover = read(switchover, &body, view.settings.pause)?;
     tracing::info!(
-        "received {} request with leader={} candidate={} scheduled_at={}",
+        "received {} request with leader={} candidate={} site={} scheduled_at={}",
         handover.action(),
         handover.leader.as_deref().unwrap_or("None"),
         handover.candidate.as_deref().unwrap_or("None"),
+        handover.site.as_deref().unwrap_or("None"),
         handover.schedule.as_ref().map_or("None", |schedule| schedule.text.as_str()),
     );
     let none = Cluster::default();
@@ -53,6 +56,7 @@ fn read(switchover: bool, body: &Map<String, Value>, paused: bool) -> Result<Han
     let text = |key: &str| body.get(key).and_then(Value::as_str).map(str::to_owned).filter(|text| !text.is_empty());
     let leader = text("leader");
     let candidate = text("candidate").or_else(|| text("member"));
+    let site = text("site").filter(|_| candidate.is_none());
     let scheduled_at = body.get("scheduled_at").filter(|value| crate::config::flag(Some(value)) != Some(false));
     let scheduled_at = scheduled_at.filter(|value| !value.is_null() && value.as_str() != Some(""));
     let no = |why: &str| Err(Answer::text(400, why));
@@ -77,7 +81,7 @@ fn read(switchover: bool, body: &Map<String, Value>, paused: bool) -> Result<Han
     if !switchover && leader.is_some() {
         tracing::warn!("received failover request with leader specified - performing switchover instead");
     }
-    Ok(Handover { switchover: switchover || leader.is_some(), leader, candidate, schedule })
+    Ok(Handover { switchover: switchover || leader.is_some(), leader, candidate, site, schedule })
 }
 
 /// Checks whether any candidate could take over now.
@@ -131,13 +135,25 @@ fn candidates(handover: &Handover, view: &View, cluster: &Cluster) -> Result<(Ve
             }
         }
     }
+    if let Some(site) = &handover.site {
+        members.retain(|member| member.data.site.as_ref() == Some(site));
+        if members.is_empty() {
+            let needed = if synchronous { "synchronous standby" } else { "replica" };
+            return Err(format!("{action} is not possible: the site {site} has no {needed}"));
+        }
+    }
     let list = members.into_iter().map(|member| (member.name.clone(), member.data.api_url.clone())).collect();
     Ok((list, format!("{action} is not possible: no good candidates have been found")))
 }
 
 async fn perform(handover: Handover, cluster: &Cluster, shared: &Shared) -> Answer {
     let scheduled_at = handover.schedule.as_ref().map(|schedule| schedule.text.clone());
-    let failover = Failover { leader: handover.leader.clone(), candidate: handover.candidate.clone(), scheduled_at };
+    let failover = Failover {
+        leader: handover.leader.clone(),
+        candidate: handover.candidate.clone(),
+        site: handover.site.clone(),
+        scheduled_at,
+    };
     let plan = |cluster: &Cluster| {
         // As in Patroni, a user's request replaces the key regardless of its content.
         let version = cluster.failover.as_ref().map(|_| ANY_VERSION);
@@ -264,7 +280,7 @@ mod tests {
     fn candidates_depend_on_the_synchronous_mode() {
         let ask = |view: &View, switchover, leader: Option<&str>, candidate: Option<&str>| {
             let (leader, candidate) = (leader.map(Into::into), candidate.map(Into::into));
-            let handover = Handover { switchover, leader, candidate, schedule: None };
+            let handover = Handover { switchover, leader, candidate, site: None, schedule: None };
             candidates(&handover, view, view.dcs.cluster.as_ref().unwrap())
         };
         let view = testing::primary();

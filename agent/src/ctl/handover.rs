@@ -30,8 +30,11 @@ pub async fn switchover(remote: &Remote, options: &options::Switchover) -> Resul
         Some(at) => (format!("schedule switchover of cluster {scope} at {at}"), "Aborting scheduled switchover"),
         None => (format!("switchover cluster {scope}"), "Aborting switchover"),
     };
-    require(force, &format!("Are you sure you want to {action}, demoting current leader {leader}?"), refusal)?;
-    perform(remote, &cluster, Failover { leader: Some(leader), candidate, scheduled_at }).await
+    let site = options.failover.site.clone().filter(|_| candidate.is_none());
+    let request = Failover { leader: Some(leader), candidate, site, scheduled_at };
+    let moves = change_of_site(&cluster, &request);
+    require(force, &format!("Are you sure you want to {action}, demoting current leader {current}{moves}?"), refusal)?;
+    perform(remote, &cluster, request).await
 }
 
 pub async fn failover(remote: &Remote, options: &options::Failover) -> Result<(), Error> {
@@ -47,12 +50,21 @@ pub async fn failover(remote: &Remote, options: &options::Failover) -> Result<()
         Some(leader) => format!(", demoting current leader {leader}"),
         None => String::new(),
     };
-    require(
-        options.force,
-        &format!("Are you sure you want to failover cluster {scope}{demoted}?"),
-        "Aborting failover",
-    )?;
-    perform(remote, &cluster, Failover { leader: None, candidate: Some(name), scheduled_at: None }).await
+    let request = Failover { candidate: Some(name), ..Failover::default() };
+    let moves = change_of_site(&cluster, &request);
+    let question = format!("Are you sure you want to failover cluster {scope}{demoted}{moves}?");
+    require(options.force, &question, "Aborting failover")?;
+    perform(remote, &cluster, request).await
+}
+
+/// The end of the question, if the leader is going to leave its site.
+fn change_of_site(cluster: &Cluster, request: &Failover) -> String {
+    let candidate = request.candidate.as_ref().and_then(|name| cluster.members.get(name));
+    let target = candidate.map_or(request.target_site(), |member| member.data.site.as_deref());
+    match (cluster.current_site(), target) {
+        (Some(from), Some(to)) if from != to => format!(", and move the leader from site {from} to site {to}"),
+        _ => String::new(),
+    }
 }
 
 async fn begin(remote: &Remote) -> Result<Cluster, Error> {
@@ -72,6 +84,12 @@ fn candidate(
     let unpromoted = cluster.unpromoted_leader().filter(|_| action == "failover");
     let mut replicas = members::with_role(cluster, Role::Replica);
     replicas.extend(unpromoted);
+    if let Some(site) = &options.site {
+        replicas.retain(|member| member.data.site.as_ref() == Some(site));
+        if replicas.is_empty() {
+            return Err(Error::Refused(format!("No candidates found to {action} to: the site {site} has no replica")));
+        }
+    }
     let mut able = Vec::from_iter(replicas.iter().filter(|it| it.data.may_lead()).map(|it| format!("'{}'", it.name)));
     able.sort();
     if able.is_empty() {
@@ -89,6 +107,8 @@ fn candidate(
         Err(Error::Refused(format!("Member {name} is already the leader of cluster {scope}")))
     } else if !members::named(cluster, scope, &name)?.data.may_lead() {
         Err(Error::Refused(format!("Member {name} of cluster {scope} is tagged as nofailover")))
+    } else if let Some(site) = options.site.as_ref().filter(|_| replicas.iter().all(|member| member.name != name)) {
+        Err(Error::Refused(format!("Member {name} is not at the site {site}")))
     } else {
         Ok(Some(name))
     }
@@ -102,12 +122,18 @@ async fn perform(remote: &Remote, cluster: &Cluster, request: Failover) -> Resul
         return through_store(remote, cluster, request).await;
     };
     let mut body = json!({"candidate": request.candidate});
-    for (key, value) in [("leader", &request.leader), ("scheduled_at", &request.scheduled_at)] {
+    for (key, value) in [("leader", &request.leader), ("site", &request.site), ("scheduled_at", &request.scheduled_at)]
+    {
         value.iter().for_each(|value| body[key] = json!(value));
     }
     // If the answer is lost, the request may have arrived. So it is not sent again.
     let reply = remote.call(member, &format!("POST {action}"), Some(&body), LONG_LIMIT).await?;
     if ![200, 202].contains(&reply.code) {
+        // The leader may still be stopping, so a script must not conclude that it stays.
+        if reply.text.contains("status unknown") {
+            say(format!("{title} result unknown, details: {}, {}", reply.code, reply.text))?;
+            return Err(Error::Reported);
+        }
         say(format!("{title} failed, details: {}, {}", reply.code, reply.text))?;
         let lacks_reason = [412, 503].contains(&reply.code) && !reply.text.starts_with(&format!("{title} failed: "));
         return Err(if lacks_reason { explained(remote, &request).await } else { Error::Reported });

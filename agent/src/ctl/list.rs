@@ -11,8 +11,9 @@ use super::remote::Remote;
 use super::{Error, terminal, time, yaml};
 use crate::cluster::{Cluster, Lsn, Member};
 
-const COLUMNS: [&str; 14] = [
+const COLUMNS: [&str; 15] = [
     "Cluster",
+    "Site",
     "Member",
     "Host",
     "Role",
@@ -28,26 +29,30 @@ const COLUMNS: [&str; 14] = [
     "Tags",
 ];
 /// The other columns are shown only if they have a value.
-const ALWAYS_SHOWN: usize = 10;
+const ALWAYS_SHOWN: usize = 11;
+/// This column is shown only if the members are at different sites.
+const SITE: usize = 1;
 /// A table hides the values of a parameter if their line is longer.
 const LONGEST_CHANGE: usize = 50;
 
 /// How to show the members.
 #[derive(Clone, Copy)]
-pub struct Style {
+pub struct Style<'a> {
     format: Format,
     is_tree: bool,
     has_all_columns: bool,
+    /// Only the members at this site.
+    site: Option<&'a str>,
 }
 
-impl Style {
-    pub fn of(format: Format) -> Style {
-        Style { format, is_tree: false, has_all_columns: false }
+impl Style<'_> {
+    pub fn of(format: Format) -> Self {
+        Style { format, is_tree: false, has_all_columns: false, site: None }
     }
 }
 
 pub async fn watch(clusters: &[Remote], options: &List) -> Result<(), Error> {
-    let style = Style { has_all_columns: options.extended, ..Style::of(options.format) };
+    let style = Style { has_all_columns: options.extended, site: options.site.as_deref(), ..Style::of(options.format) };
     let stamp = || if options.timestamp { time::now() + "\n" } else { String::new() };
     terminal::repeat(options.watch.interval(), async || Ok(stamp() + &all(clusters, style).await?)).await
 }
@@ -57,7 +62,7 @@ pub async fn topology(clusters: &[Remote], watch: &Watch) -> Result<(), Error> {
     terminal::repeat(watch.interval(), async || all(clusters, style).await).await
 }
 
-async fn all(clusters: &[Remote], style: Style) -> Result<String, Error> {
+async fn all(clusters: &[Remote], style: Style<'_>) -> Result<String, Error> {
     let mut text = String::new();
     for remote in clusters {
         text += &members(&remote.name, &remote.keys().await?, style);
@@ -87,6 +92,8 @@ fn cell(text: &str, format: Format) -> Value {
 pub fn members(scope: &str, cluster: &Cluster, style: Style) -> String {
     let mut sorted = Vec::from_iter(cluster.members.values());
     sorted.sort_by_key(|member| &member.name);
+    let sites: BTreeSet<_> = sorted.iter().map(|member| member.data.site.as_deref()).collect();
+    sorted.retain(|member| style.site.is_none() || member.data.site.as_deref() == style.site);
     let addresses = Vec::from_iter(sorted.iter().filter_map(|member| member.data.address()));
     let hosts = BTreeSet::from_iter(addresses.iter().map(|(host, _)| host));
     let shows_ports = hosts.len() < addresses.len() || addresses.iter().any(|(_, port)| *port != 5432);
@@ -94,8 +101,10 @@ pub fn members(scope: &str, cluster: &Cluster, style: Style) -> String {
     let rows = Vec::from_iter(placed.into_iter().map(|placed| row(scope, cluster, placed, shows_ports, style)));
 
     let is_pretty = style.format == Format::Pretty;
-    let is_shown =
-        |at: &usize| *at < ALWAYS_SHOWN || style.has_all_columns || rows.iter().any(|row| row[*at].is_some());
+    let is_shown = |at: &usize| match *at {
+        SITE => sites.len() > 1,
+        at => at < ALWAYS_SHOWN || style.has_all_columns || rows.iter().any(|row| row[at].is_some()),
+    };
     let shown = Vec::from_iter((usize::from(is_pretty)..COLUMNS.len()).filter(is_shown));
     let name = |at: &usize| if is_pretty && COLUMNS[*at].ends_with(" Lag") { "Lag" } else { COLUMNS[*at] }.to_owned();
     let identifier = match cluster.initialize.as_ref().map(|key| key.value.as_str()) {
@@ -103,8 +112,12 @@ pub fn members(scope: &str, cluster: &Cluster, style: Style) -> String {
         Some("") => "initializing",
         Some(identifier) => identifier,
     };
+    let common_site = match sites.first() {
+        Some(Some(site)) if sites.len() == 1 => format!("Site: {site}, "),
+        _ => String::new(),
+    };
     let table = Rows {
-        title: terminal::one_line(&format!("Cluster: {scope} ({identifier})")),
+        title: terminal::one_line(&format!("{common_site}Cluster: {scope} ({identifier})")),
         columns: shown.iter().map(name).collect(),
         rows: rows.iter().map(|row| shown.iter().map(|at| row[*at].clone()).collect()).collect(),
     };
@@ -138,6 +151,7 @@ fn row(scope: &str, cluster: &Cluster, placed: (usize, &Member), shows_port: boo
     let leads = cluster.leader_name() == Some(&member.name);
     let role = match (leads, is_synchronous(cluster) && cluster.sync().has_standby(&member.name)) {
         (true, _) if cluster.is_standby_cluster() => "Standby Leader",
+        (true, _) if data.is_being_promoted() => "Promoted",
         (true, _) => "Leader",
         (false, true) if cluster.is_quorum_mode() => "Quorum Standby",
         (false, true) => "Sync Standby",
@@ -158,7 +172,8 @@ fn row(scope: &str, cluster: &Cluster, placed: (usize, &Member), shows_port: boo
         Format::Pretty | Format::Tsv => yaml::flow(&tags).into(),
         Format::Json | Format::Yaml => tags,
     };
-    let mut row = vec![text(scope), text(&(branch + &member.name)), text(&host.unwrap_or_default()), text(role)];
+    let mut row = vec![text(scope), data.site.as_deref().and_then(text)];
+    row.extend([text(&(branch + &member.name)), text(&host.unwrap_or_default()), text(role)]);
     row.extend([text(state), data.timeline.map(Value::from)]);
     row.extend(position(data.receive_lsn).into_iter().chain(position(data.replay_lsn.or(data.xlog_location))));
     row.push(data.pending_restart.then(|| "*".into()));
@@ -190,7 +205,7 @@ fn notes(cluster: &Cluster) -> String {
     let mut text = if is_paused(cluster) { " Maintenance mode: on\n" } else { "" }.to_owned();
     if let Some(request) = cluster.failover().filter(|request| request.scheduled_at.is_some()) {
         let lines =
-            [("Switchover scheduled at", &request.scheduled_at), ("from", &request.leader), ("to", &request.candidate)];
+            [("Switchover scheduled at", &request.scheduled_at), ("from", &request.leader), ("to", &request.target())];
         for (label, value) in lines {
             text.extend(value.iter().map(|value| format!("{label:>24}: {}\n", terminal::one_line(value))));
         }

@@ -23,7 +23,7 @@ impl Role {
         let (leads, follows) = (cluster.leader_name() == Some(&member.name), member.data.role == "standby_leader");
         match self {
             Role::Leader => leads,
-            Role::Primary => leads && !follows,
+            Role::Primary => leads && !follows && !member.data.is_being_promoted(),
             Role::StandbyLeader => leads && follows,
             Role::Replica | Role::Standby => !leads,
             Role::Any => true,

@@ -1,4 +1,4 @@
-//! `labrun-agent ctl`, which replaces patronictl 4.1: it reads the cluster's keys, and sends requests to its members.
+//! `labrun-agent ctl`, which replaces patronictl 5.0: it reads the cluster's keys, and sends requests to its members.
 
 mod edit;
 mod error;

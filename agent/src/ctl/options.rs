@@ -1,4 +1,4 @@
-//! The command line, with the options of patronictl 4.1.
+//! The command line, with the options of patronictl 5.0.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -125,6 +125,9 @@ pub struct List {
     /// Print the time first.
     #[arg(short, long)]
     pub timestamp: bool,
+    /// Only the members at this site.
+    #[arg(long)]
+    pub site: Option<String>,
     #[arg(short, long, default_value = "pretty")]
     pub format: Format,
     #[command(flatten)]
@@ -160,6 +163,9 @@ pub struct Failover {
     /// The new leader.
     #[arg(long)]
     pub candidate: Option<String>,
+    /// Choose the new leader among the members at this site.
+    #[arg(long, conflicts_with = "candidate")]
+    pub site: Option<String>,
     /// Ask no questions.
     #[arg(long)]
     pub force: bool,
@@ -302,6 +308,9 @@ pub struct Demote {
     /// The replication slot to use there.
     #[arg(long)]
     pub primary_slot_name: Option<String>,
+    /// The name under which to stream from there.
+    #[arg(long)]
+    pub application_name: Option<String>,
     /// Ask no questions.
     #[arg(long)]
     pub force: bool,

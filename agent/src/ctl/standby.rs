@@ -21,6 +21,7 @@ pub async fn demote(remote: &Remote, options: &Demote) -> Result<(), Error> {
         ("host", json!(options.host)),
         ("port", json!(options.port)),
         ("primary_slot_name", json!(options.primary_slot_name)),
+        ("application_name", json!(options.application_name)),
         ("restore_command", json!(options.restore_command)),
     ];
     let given = fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(key, value)| (key.to_owned(), value));

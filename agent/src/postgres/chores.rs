@@ -121,7 +121,7 @@ pub async fn set_sync_names_without_sql(
 
 async fn write_sync_names(config: &Config, settings: &Settings, names: &str) -> Result<bool, Error> {
     let _files = lock_files(config).await;
-    let (standby, at_least) = (standby(config), at_least(config).await);
+    let (standby, at_least) = (standby(config, settings), at_least(config).await);
     conf::write(config, settings, &Wanted { sync_names: names.to_owned(), standby, at_least, ..Wanted::default() })
         .await
 }
@@ -134,14 +134,14 @@ async fn current_names(connection: &Connection) -> Result<(String, String), Erro
 }
 
 /// Keeps the recovery settings that are currently in the file.
-pub(crate) fn standby(config: &Config) -> Option<Option<Upstream>> {
+pub(crate) fn standby(config: &Config, settings: &Settings) -> Option<Option<Upstream>> {
     let text = std::fs::read_to_string(ConfFiles::of(config).main()).unwrap_or_default();
     if !text.contains("recovery_target_timeline") {
         return None;
     }
     let line = text.lines().find_map(|line| line.strip_prefix("primary_conninfo = '")).unwrap_or_default();
     let conninfo = line.trim_end_matches('\'').replace("\\'", "'").replace("\\\\", "\\");
-    Some(super::conninfo::upstream(config, &conninfo))
+    Some(super::conninfo::upstream(config, settings, &conninfo))
 }
 
 /// The value of `synchronous_standby_names` in the file.
@@ -178,7 +178,8 @@ pub async fn reload(config: &Config, settings: &Settings, pid: i32) {
 /// has changed.
 pub async fn rewrite(config: &Config, settings: &Settings) -> Result<bool, Error> {
     let _files = lock_files(config).await;
-    let wanted = Wanted { sync_names: sync_names_in_file(config), standby: standby(config), ..Wanted::default() };
+    let wanted =
+        Wanted { sync_names: sync_names_in_file(config), standby: standby(config, settings), ..Wanted::default() };
     conf::write(config, settings, &wanted).await
 }
 
@@ -223,7 +224,7 @@ pub async fn follow(config: &Config, settings: &Settings, upstream: Option<Upstr
     let begun = Instant::now();
     loop {
         let now = connection.text("SELECT current_setting('primary_conninfo')").await?.unwrap_or_default();
-        if super::conninfo::upstream(config, &now) == expected {
+        if super::conninfo::upstream(config, settings, &now) == expected {
             return if expected.is_none() {
                 super::replay::end_former_receiver(config, settings).await
             } else {

@@ -63,8 +63,12 @@ fn write_now(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<bo
     let is_ours = |name: &str, file: &Path| settings.parameters.get(name).is_none_or(|named| Path::new(named) == file);
     let rules = settings.pg_hba.as_ref().filter(|_| is_ours("hba_file", &files.hba()));
     let maps = settings.pg_ident.as_ref().filter(|_| is_ours("ident_file", &files.ident()));
-    for (purpose, file, lines) in [(Purpose::AccessRules, files.hba(), rules), (Purpose::UserMaps, files.ident(), maps)]
-    {
+    let hosts = settings.pg_hosts.as_ref().filter(|_| has_hosts_file(config) && is_ours("hosts_file", &files.hosts()));
+    for (purpose, file, lines) in [
+        (Purpose::AccessRules, files.hba(), rules),
+        (Purpose::UserMaps, files.ident(), maps),
+        (Purpose::Hosts, files.hosts(), hosts),
+    ] {
         let text = lines.map(|lines| format!("{HEAD}{}\n", lines.join("\n")));
         if let Some(text) = &text {
             changed |= replace_file(&files, &file, text)?;
@@ -75,6 +79,11 @@ fn write_now(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<bo
         files.back_up()?;
     }
     Ok(changed)
+}
+
+/// PostgreSQL 19 selects its certificate by the host name that a client asks for, with pg_hosts.conf.
+fn has_hosts_file(config: &Config) -> bool {
+    durable::major_version(&config.data_dir) >= Some(19)
 }
 
 /// Outside the data directory, a file keeps its permissions: Debian's `psql` and `pg_lsclusters` read postgresql.conf as
@@ -172,6 +181,12 @@ fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &
     if !wanted.sync_names.is_empty() {
         parameters.insert("synchronous_standby_names".into(), wanted.sync_names.clone());
     }
+    // Older versions do not start with this parameter, and have no slots that it would protect.
+    if let Some(slots) = decide::synchronized_slots(settings, &wanted.sync_names)
+        && durable::major_version(&config.data_dir) >= Some(17)
+    {
+        parameters.insert("synchronized_standby_slots".into(), slots);
+    }
     if settings.enforce_feedback {
         parameters.insert("hot_standby_feedback".into(), "on".into());
     }
@@ -191,6 +206,10 @@ fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &
         if !parameters.contains_key(name) {
             setting(&mut text, name, &file.display().to_string());
         }
+    }
+    // PostgreSQL would look for it in the data directory.
+    if files.are_apart() && has_hosts_file(config) && !parameters.contains_key("hosts_file") {
+        setting(&mut text, "hosts_file", &files.hosts().display().to_string());
     }
     if let Some(upstream) = &wanted.standby {
         text.push_str("\n# recovery.conf\n");
@@ -224,7 +243,7 @@ fn recovery(config: &Config, settings: &Settings, upstream: Option<&Upstream>) -
     let slot = upstream.and_then(|upstream| decide::upstream_slot(settings, &config.name, upstream));
     let is_remote = upstream == decide::remote(settings).as_ref();
     if let Some(upstream) = upstream {
-        let mut source = conninfo::replication(config, upstream);
+        let mut source = conninfo::replication(config, settings, upstream);
         // Of several hosts, only the one that has the slot can be used.
         if is_remote && slot.is_some() && upstream.host.contains(',') {
             source.push_str(" target_session_attrs=read-write");
@@ -412,5 +431,30 @@ mod tests {
             written.await.unwrap().unwrap();
         }
         assert_eq!(std::fs::read_to_string(dir.path().join("patroni.dynamic.json")).unwrap(), "20");
+    }
+
+    #[test]
+    fn parameters_and_files_of_newer_versions_are_written_only_for_them() {
+        let (mut config, _) = reference();
+        let dir = tempfile::tempdir().unwrap();
+        config.data_dir = dir.path().to_owned();
+        std::fs::write(dir.path().join("postgresql.conf"), "").unwrap();
+        let dynamic = serde_json::json!({
+            "synchronous_mode": true,
+            "manage_synchronized_standby_slots": true,
+            "postgresql": {"pg_hosts": ["common"], "pg_hosts_primary": ["db.example.org db.crt db.key"]},
+        });
+        let mut settings = Settings::new(&config, dynamic.as_object().unwrap());
+        settings.use_role(&config, crate::cluster::MemberRole::Primary);
+        settings.accepted.set(settings.parameters.clone()).unwrap();
+        let wanted = Wanted { sync_names: "\"pg-2\"".into(), ..Wanted::default() };
+
+        for major in [16, 18, 19] {
+            std::fs::write(dir.path().join("PG_VERSION"), major.to_string()).unwrap();
+            write_now(&config, &settings, &wanted).unwrap();
+            let read = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap_or_default();
+            assert_eq!(read("postgresql.conf").contains("synchronized_standby_slots = 'pg_2'"), major >= 17);
+            assert_eq!(read("pg_hosts.conf").ends_with("db.example.org db.crt db.key\n"), major >= 19);
+        }
     }
 }

@@ -47,14 +47,18 @@ impl ConfFiles {
         self.dir.join("pg_ident.conf")
     }
 
+    pub fn hosts(&self) -> PathBuf {
+        self.dir.join("pg_hosts.conf")
+    }
+
     /// Whether the files are outside the data directory.
     pub fn are_apart(&self) -> bool {
         self.dir != self.data_dir
     }
 
-    fn names(&self) -> [String; 4] {
+    fn names(&self) -> [String; 5] {
         let main = format!("{}.conf", self.name);
-        [main, self.base_name(), "pg_hba.conf".to_owned(), "pg_ident.conf".to_owned()]
+        [main, self.base_name(), "pg_hba.conf".to_owned(), "pg_ident.conf".to_owned(), "pg_hosts.conf".to_owned()]
     }
 
     /// Keeps the file that existed before, under its new name. Files that initdb or a copy of another node has put into

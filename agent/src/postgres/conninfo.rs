@@ -1,7 +1,7 @@
 //! libpq connection strings.
 
-use crate::config::{CONNECT_OPTIONS, Config, ConnectOptions, Credentials};
-use crate::decide::Upstream;
+use crate::config::{CONNECT_OPTIONS, Config, ConnectOptions, Credentials, Settings};
+use crate::decide::{Upstream, application_name};
 
 use super::{pgpass, rewind_user};
 
@@ -18,8 +18,9 @@ pub(super) fn pair(key: &str, value: &str) -> String {
 }
 
 /// The connection string of a standby for `upstream`, without the password, which is in the pgpass file.
-pub(super) fn replication(config: &Config, upstream: &Upstream) -> String {
-    compose(config, &config.authentication.replication, upstream, Some(&config.name), Key::Written)
+pub(super) fn replication(config: &Config, settings: &Settings, upstream: &Upstream) -> String {
+    let name = application_name(settings, &config.name, upstream);
+    compose(config, &config.authentication.replication, upstream, Some(name), Key::Written)
 }
 
 /// The connection string to copy `upstream`, for the command line of a program. Unlike [`replication`] it does not
@@ -104,19 +105,19 @@ pub(super) fn parse(text: &str) -> Vec<(String, String)> {
     }
 }
 
-/// The upstream in a `primary_conninfo`, if this node would have written the same string: with the right user, our node
-/// name as the application name, and the user's options.
-pub(super) fn upstream(config: &Config, conninfo: &str) -> Option<Upstream> {
+/// The upstream in a `primary_conninfo`, if this node would have written the same string: with the right user and
+/// application name, and the user's options.
+pub(super) fn upstream(config: &Config, settings: &Settings, conninfo: &str) -> Option<Upstream> {
     let pairs = parse(conninfo);
     let get = |key: &str| pairs.iter().find(|(name, _)| name == key).map(|(_, value)| value.as_str());
     let user = &config.authentication.replication;
     let defaults = ConnectOptions::default();
     let same = |name: &&str| get(name).or(in_force(&defaults, name)) == in_force(&user.options, name);
+    let upstream = Upstream { host: get("host")?.to_owned(), port: get("port")?.parse().ok()? };
     let ours = get("user") == Some(&user.username)
-        && get("application_name") == Some(&config.name)
+        && get("application_name") == Some(application_name(settings, &config.name, &upstream))
         && get("sslpassword") == user.options.key_password()
         && CONNECT_OPTIONS.iter().filter(|name| **name != "sslpassword" && **name != "sslnegotiation").all(same);
-    let upstream = Upstream { host: get("host")?.to_owned(), port: get("port")?.parse().ok()? };
     ours.then_some(upstream)
 }
 
@@ -129,16 +130,35 @@ mod tests {
         crate::config::read("postgres0.yml", text, []).unwrap().0
     }
 
+    fn settings() -> Settings {
+        Settings::new(&config(), &Default::default())
+    }
+
+    #[test]
+    fn a_standby_cluster_has_its_own_name_only_on_the_remote_primary() {
+        let dynamic =
+            serde_json::json!({"standby_cluster": {"host": "far", "port": "5433,5433", "application_name": "dr"}});
+        let named = Settings::new(&config(), dynamic.as_object().unwrap());
+        let remote = Upstream { host: "far".into(), port: 5433 };
+        let written = replication(&config(), &named, &remote);
+        assert!(written.contains("application_name=dr "), "{written}");
+        assert_eq!(upstream(&config(), &named, &written), Some(remote));
+        assert_eq!(upstream(&config(), &settings(), &written), None);
+
+        let member = Upstream { host: "near".into(), port: 5433 };
+        assert!(!replication(&config(), &named, &member).contains("application_name=dr "));
+    }
+
     #[test]
     fn connection_strings_equal_patronis_and_are_parsed_back() {
         let upstream = Upstream { host: "pg-slave".into(), port: 5432 };
-        let text = replication(&config(), &upstream);
+        let text = replication(&config(), &settings(), &upstream);
         assert_eq!(
             text,
             "dbname=postgres user=replicator passfile=/tmp/pgpass0 host=pg-slave port=5432 sslmode=prefer \
              application_name=postgresql0 gssencmode=prefer channel_binding=prefer"
         );
-        assert_eq!(super::upstream(&config(), &text), Some(upstream));
+        assert_eq!(super::upstream(&config(), &settings(), &text), Some(upstream));
     }
 
     #[test]
@@ -157,11 +177,14 @@ mod tests {
         let head =
             r"dbname=postgres user=replicator passfile=/tmp/pgpass0 host=h port=1 sslmode=verify-ca sslcert=/c\ d ";
         let tail = "gssencmode=prefer channel_binding=require";
-        let written = replication(&config, &at);
+        let written = replication(&config, &settings(), &at);
         assert_eq!(written, format!("{head}sslpassword=secret application_name=postgresql0 {tail}"));
         assert_eq!(source(&config, &at), format!("{head}service=replication {tail}"));
-        assert_eq!(super::upstream(&config, &written), Some(at.clone()));
-        assert_eq!(super::upstream(&config, &replication(&super::tests::config(), &at)), None);
+        assert_eq!(super::upstream(&config, &settings(), &written), Some(at.clone()));
+        assert_eq!(
+            super::upstream(&config, &settings(), &replication(&super::tests::config(), &settings(), &at)),
+            None
+        );
         assert!(!format!("{config:?}").contains("secret"));
     }
 
@@ -183,7 +206,7 @@ mod tests {
         let expected = [("a", "x y"), ("b", "c d"), ("e", "")];
         assert_eq!(pairs, expected.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let other = "user=replicator host=h port=1 application_name=somebody";
-        assert_eq!(upstream(&config(), other), None);
+        assert_eq!(upstream(&config(), &settings(), other), None);
         assert_eq!(pair("host", r"it's a\b"), r"host=it\'s\ a\\b");
     }
 }

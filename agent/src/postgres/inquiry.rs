@@ -117,6 +117,8 @@ pub async fn ask(address: &Address) -> Result<Running, Error> {
     Ok(Running {
         hba: read("pg_hba.conf", parameter("hba_file"))?,
         ident: read("pg_ident.conf", parameter("ident_file"))?,
+        // Only PostgreSQL 19 and later have this file.
+        hosts: parameter("hosts_file").map_or(Ok(Vec::new()), |file| read("pg_hosts.conf", Some(file)))?,
         bin_dir: program_folder(&data_dir)?,
         superuser: address.user.clone(),
         port: address.port,

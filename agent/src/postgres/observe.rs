@@ -97,7 +97,7 @@ pub async fn observe(config: &Config, settings: &Settings, limit: Duration) -> O
 async fn query(config: &Config, settings: &Settings, limit: Duration) -> Result<Observed, Error> {
     let rows = kept::within(config, settings, limit).await?.rows_within(STATEMENT, limit).await?;
     let row = rows.first().ok_or_else(|| Error::Sql("no row returned".into()))?;
-    let mut observed = read(row, config);
+    let mut observed = read(row, config, settings);
     let server = &mut observed.server;
     version::warn_if_untested(server.version);
     if !server.in_recovery && server.timeline > 1 {
@@ -117,7 +117,7 @@ async fn query(config: &Config, settings: &Settings, limit: Duration) -> Result<
     Ok(observed)
 }
 
-fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
+fn read(row: &SimpleQueryRow, config: &Config, settings: &Settings) -> Observed {
     let text = |i: usize| row.get(i).unwrap_or_default();
     let owned = |i: usize| row.get(i).map(str::to_owned);
     let lsn = |i: usize| text(i).parse().unwrap_or(Lsn(0));
@@ -141,7 +141,7 @@ fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
         start_time: text(7).to_owned(),
         version: text(8).parse().unwrap_or(0),
         sync_names: text(9).to_owned(),
-        upstream: conninfo::upstream(config, text(10)),
+        upstream: conninfo::upstream(config, settings, text(10)),
         upstream_slot: text(11).to_owned(),
         archive_recovery: !text(12).is_empty(),
         startup: text(18).parse().ok(),

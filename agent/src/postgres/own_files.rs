@@ -20,6 +20,7 @@ pub(super) enum Purpose {
     Parameters,
     AccessRules,
     UserMaps,
+    Hosts,
     DynamicConfig,
 }
 

@@ -90,7 +90,7 @@ pub async fn logical(
         let mut moved = in_its_database(config, settings, slot, &statement).await;
         // Another copy would cost a restart, and might lack the same WAL.
         if moved.as_ref().is_err_and(|error| error.has_code("58P01"))
-            && let Some(upstream) = super::chores::standby(config).flatten()
+            && let Some(upstream) = super::chores::standby(config, settings).flatten()
             && super::slot_wal::complete(config, settings, &upstream).await.is_ok()
         {
             moved = in_its_database(config, settings, slot, &statement).await;

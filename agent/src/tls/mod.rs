@@ -13,7 +13,7 @@ pub use labrun_tls::Error;
 use labrun_tls::{pem, provider, trust};
 
 pub use check::health_check;
-pub use client::{client, zookeeper};
+pub use client::{client, etcd, zookeeper};
 pub use pem::{certificates, key};
 pub use postgres::postgres;
 pub use server::server;

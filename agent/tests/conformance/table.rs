@@ -41,6 +41,12 @@ scenarios! {
     sync::only_synchronous_standbys_promote;
     sync::synchronous_standby_leaves_first;
     sync::odd_names;
+    sites::failover_stays_at_the_site (mixed);
+    sites::switchover_to_a_site (ctl);
+    sites::synchronous_cross_site;
+    sites::remote_only_survives_the_loss_of_a_site (labrun);
+    sites::copy_from_the_own_site;
+    server_version::synchronized_standby_slots;
     sync_names::synchronous_names_by_alter_system (labrun);
     sync_names::strict_mode_does_not_count_on_nosync (labrun);
     name_clashes::same_name_in_standby_site (labrun);
@@ -211,6 +217,7 @@ scenarios! {
     secure::rest_tls (ctl);
     secure::rest_tls_required;
     secure::rest_tls_reload;
+    tls_reloads::certificate_expiry_is_a_metric;
     tls_reloads::rest_tls_survives_a_bad_reload (labrun);
     secure::one_certificate_for_all;
     secure::odd_passwords;
@@ -328,6 +335,7 @@ scenarios! {
     promotion::switchover_by_the_failover_key (labrun);
     promotion::promotion_without_retry_interval (labrun);
     promotion::promotion_keeps_failing (labrun);
+    promotion::role_during_a_promotion (labrun);
     setup::config_dir (labrun);
     setup::foreign_folder_without_cluster (labrun);
     setup::wrong_superuser_password (labrun);

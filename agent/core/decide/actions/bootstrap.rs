@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Initialize, Member};
+use crate::cluster::{Cluster, Initialize};
 use crate::decide::actions::decision::{Decision, Job, StartAs, Write};
 use crate::decide::actions::{recover, sync};
-use crate::decide::verdicts::{lost_keys, members, self_report, upstream};
+use crate::decide::verdicts::{lost_keys, members, self_report, sites, upstream};
 use crate::decide::view::{DataDir, JobKind, Phase, Process, StopMode, View, upstream};
 use crate::exit;
 
@@ -195,25 +195,12 @@ fn clone(view: &View, cluster: &Cluster, now: Moment) -> Decision {
         let reason = view.facts.failure.as_ref().map_or("", |failure| failure.reason.as_str());
         return Decision::wait(format!("could not copy the leader: {reason}")).recheck(left);
     }
-    match source(view, cluster).and_then(|member| Some((member.name.clone(), upstream(member)?))) {
+    match sites::copy_source(view, cluster).and_then(|member| Some((member.name.clone(), upstream(member)?))) {
         Some((name, from)) => {
             Decision::act(format!("copying the data of {name}"), Job::Clone { name, from: Some(from), created: None })
         }
         None => Decision::wait("the data directory is empty and the leader's member key is missing"),
     }
-}
-
-/// The source of a copy: a running member with the tag `clonefrom`, otherwise the leader.
-fn source<'a>(view: &View, cluster: &'a Cluster) -> Option<&'a Member> {
-    let willing = |member: &&Member| {
-        member.name != view.me.name
-            && Some(member.name.as_str()) != cluster.leader_name()
-            && member.data.is_running()
-            && member.data.tag("clonefrom")
-            && member.data.address().is_some()
-    };
-    let from_leader = view.requests.reinitialize.is_some_and(|request| request.from_leader);
-    cluster.members.values().find(|member| willing(member) && !from_leader).or_else(|| cluster.leader_member())
 }
 
 /// A data directory that this node has created for a new cluster that has not been announced yet.

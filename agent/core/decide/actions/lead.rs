@@ -6,7 +6,7 @@ use crate::clock::Moment;
 use crate::cluster::{Cluster, Failover, History, HistoryLine, Member};
 use crate::decide::actions::decision::{Action, Chore, Decision, Job, Write};
 use crate::decide::actions::{failsafe_mode, publish, retry, slot_upkeep, standby, switchover, sync};
-use crate::decide::verdicts::sync::{in_force, strict};
+use crate::decide::verdicts::sync::{cross_site, in_force, strict};
 use crate::decide::verdicts::{commits, failsafe, takeover};
 use crate::decide::view::{JobKind, Process, Server, StopMode, View};
 
@@ -118,7 +118,8 @@ pub fn promote(view: &View, cluster: &Cluster, server: &Server) -> Decision {
 
 /// The regular work of a primary that holds the lease.
 fn upkeep(view: &View, cluster: &Cluster, server: &Server, status: &str) -> Decision {
-    let mut decision = Decision::wait(format!("{status}{}", strict::status_note(view, cluster)));
+    let about_sites = cross_site::status_note(view, !cluster.sync().standbys.is_empty());
+    let mut decision = Decision::wait(format!("{status}{}{about_sites}", strict::status_note(view, cluster)));
     decision.actions.extend(publish::missing_keys(view, cluster).into_iter().map(Action::Write));
     decision.actions.extend(failsafe_mode::key(view, cluster).map(Action::Write));
     decision.actions.extend(slot_upkeep::chores(view, cluster, server));

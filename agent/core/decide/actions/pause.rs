@@ -317,7 +317,7 @@ mod tests {
         let history = crate::cluster::History::parse(br#"[[1,100,"x"]]"#);
         view.dcs.cluster.as_mut().unwrap().history = Some(Versioned { value: history, version: 0 });
         assert_eq!(wanted(&view), []);
-        let failover = Failover { leader: Some("pg2".into()), candidate: Some("pg1".into()), scheduled_at: None };
+        let failover = Failover { leader: Some("pg2".into()), candidate: Some("pg1".into()), ..Failover::default() };
         view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: failover, version: 3 });
         assert!(matches!(wanted(&view)[..], [Action::Write(Write::Failover { version: Some(3), .. })]));
     }

@@ -71,6 +71,7 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         optime: server.position(),
         slots: Some(slots::published(view, cluster, server)).filter(|slots| use_slots && !slots.is_empty()),
         retain_slots: Some(slots::retained(view, cluster, now)).filter(|names| use_slots && !names.is_empty()),
+        current_site: view.me.site.clone(),
         idle_wal: idle_wal_that_standbys_lack(view, cluster, server),
         shut_down: false,
     };
@@ -81,7 +82,8 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         names.sort();
         (names, status.retain_slots.clone())
     };
-    let needed = old.is_none_or(|old| old.shut_down || names(old) != names(&status))
+    let needed = old
+        .is_none_or(|old| old.shut_down || old.current_site != status.current_site || names(old) != names(&status))
         || (old != Some(&status) && is_due(view, view.facts.status_written, now));
     needed.then_some(Write::Status { status, version })
 }

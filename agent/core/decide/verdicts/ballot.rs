@@ -1,11 +1,12 @@
 //! Evaluates the answers of the other members: which one is ahead, which one is preferred, and in quorum mode which
 //! ones vote for this node.
 
+use std::cmp::Ordering;
 use std::time::Duration;
 
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member, MemberData, MemberRole, Sync};
-use crate::decide::verdicts::{commits, failover, failsafe, members, old_data};
+use crate::decide::verdicts::{commits, failover, failsafe, members, old_data, sites};
 use crate::decide::view::{Peer, Server, View, WalSource};
 
 /// How long a member that is ahead according to its key, but answers without a position, has to take the lease.
@@ -66,7 +67,7 @@ pub fn count(
     }
     let sync = members::sync_in_force(view, cluster);
     if !named {
-        let better = able.iter().find_map(|(name, peer)| better(view, sync.as_ref(), server, candidate, name, peer));
+        let better = able.iter().find_map(|(name, peer)| better(view, cluster, server, name, peer, now));
         if let Some(reason) = better {
             return Verdict::Defer(reason);
         }
@@ -167,18 +168,14 @@ fn newer_timeline(server: &Server, peer: &Peer) -> bool {
 }
 
 /// Why this member should become the leader instead of this node.
-fn better(
-    view: &View,
-    sync: Option<&Sync>,
-    server: &Server,
-    candidate: Option<&str>,
-    name: &str,
-    peer: &Peer,
-) -> Option<String> {
+fn better(view: &View, cluster: &Cluster, server: &Server, name: &str, peer: &Peer, now: Moment) -> Option<String> {
     let position = peer.position.filter(|_| peer.may_lead)?;
-    if candidate == Some(name) {
+    let request = failover::in_a_race(view, cluster, now);
+    if request.is_some_and(|request| request.candidate.as_deref() == Some(name)) {
         return Some(format!("{name} is the requested candidate"));
     }
+    let sync = members::sync_in_force(view, cluster);
+    let sync = sync.as_ref();
     let former = match sync {
         Some(sync) => sync.is_leader(name),
         None => view.facts.last_leader.as_deref() == Some(name),
@@ -193,9 +190,19 @@ fn better(
     if position > server.position() && !(former && sync.is_some()) {
         return Some(format!("Wal position of {name} is ahead of my wal position"));
     }
-    // The priority of a leader that has just failed does not count either.
+    // The site and the priority of a leader that has just failed do not count either.
+    if position != server.position() || former {
+        return None;
+    }
+    match sites::compare(view, cluster, request, name) {
+        Ordering::Less => return None,
+        Ordering::Greater if sites::is_worth_waiting_for(view, peer, now) => {
+            return Some(format!("{name} has the same WAL position, and is at the preferred site"));
+        }
+        Ordering::Greater | Ordering::Equal => {}
+    }
     let mine = MemberData { tags: view.me.tags.clone(), ..Default::default() }.failover_priority();
-    (position == server.position() && peer.priority > mine && !former).then(|| {
+    (peer.priority > mine).then(|| {
         format!(
             "{name} has equally tolerable WAL position and priority {}, while this node has priority {mine}",
             peer.priority

@@ -175,7 +175,7 @@ mod tests {
     }
 
     fn request(view: &mut View, leader: Option<&str>) {
-        let value = Failover { leader: leader.map(Into::into), candidate: Some("pg1".into()), scheduled_at: None };
+        let value = Failover { leader: leader.map(Into::into), candidate: Some("pg1".into()), ..Failover::default() };
         view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value, version: 0 });
     }
 

@@ -42,7 +42,7 @@ pub fn hands_over(view: &View, cluster: &Cluster) -> bool {
 }
 
 /// Members that can take over. In synchronous mode only the synchronous ones, unless a manual failover names another
-/// node.
+/// node. A switchover to a site has only the members there.
 pub fn candidates<'a>(
     view: &'a View,
     cluster: &'a Cluster,
@@ -50,8 +50,12 @@ pub fn candidates<'a>(
     switchover: bool,
 ) -> impl Iterator<Item = &'a Member> {
     let sync = cluster.sync();
+    let site = cluster.failover().filter(|_| switchover).and_then(Failover::target_site);
     cluster.members.values().filter(move |member| {
-        let chosen = named.is_none_or(|name| name == member.name);
+        let chosen = match named {
+            Some(name) => name == member.name,
+            None => site.is_none() || member.data.site.as_deref() == site,
+        };
         let by_hand = named.is_some() && !switchover;
         let synchronous = !sync.is_active() || sync.has_standby(&member.name) || by_hand;
         member.name != view.me.name && chosen && synchronous && member.data.is_running() && member.data.may_lead()

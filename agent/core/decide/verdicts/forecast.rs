@@ -27,11 +27,13 @@ pub fn why_it_would_lose(
     let Some(Peer { position: Some(received), timeline, priority, .. }) = afterwards(candidate) else {
         return Some("it does not report its WAL position".into());
     };
-    let status = Versioned { value: Status { optime: end, ..Status::default() }, version: 0 };
+    let status = Status { optime: end, current_site: view.me.site.clone(), ..Status::default() };
+    let status = Versioned { value: status, version: 0 };
     let cluster = Cluster { leader: None, status: Some(status), ..cluster.clone() };
     let facts = Facts { last_leader: Some(view.me.name.clone()), ..Facts::default() };
     let mut theirs = View { facts, watchdog: Watchdog::default(), ..view.clone() };
     theirs.me.name.clone_from(&candidate.name);
+    theirs.me.site.clone_from(&candidate.data.site);
     theirs.me.tags = [("nofailover".into(), false.into()), ("failover_priority".into(), priority.into())].into();
     theirs.pg.role = Role::Replica;
     let timeline = timeline.unwrap_or(server.timeline);
@@ -69,7 +71,8 @@ mod tests {
         view.settings.sync_mode = SyncMode::Quorum { strict: false };
         set_names(&mut view, "ANY 1 (pg2,pg3)");
         set_sync(&mut view, Sync { quorum: 1, ..Sync::new("pg1", ["pg2".into(), "pg3".into()]) });
-        let value = Failover { leader: Some("pg1".into()), candidate: candidate.map(Into::into), scheduled_at: None };
+        let value =
+            Failover { leader: Some("pg1".into()), candidate: candidate.map(Into::into), ..Failover::default() };
         view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value, version: 0 });
         view.facts.failover_changed = NOW;
         ["pg2", "pg3"].into_iter().for_each(|name| answer(&mut view, name, Some(peer(POSITION))));

@@ -8,7 +8,7 @@ use crate::decide::view::View;
 
 /// A member that may lead and has the data of an existing cluster, even if its PostgreSQL is not running at the moment.
 pub fn member_with_data(view: &View, cluster: &Cluster) -> Option<String> {
-    let roles = [MemberRole::Replica, MemberRole::Demoted].map(MemberRole::as_str);
+    let roles = [MemberRole::Replica, MemberRole::Promoted, MemberRole::Demoted].map(MemberRole::as_str);
     // A primary that runs writes the initialize key itself, unless it is left from another bootstrap.
     let has_data = |data: &MemberData| {
         roles.contains(&data.role.as_str()) || (data.role == MemberRole::Primary.as_str() && !data.is_running())
@@ -29,6 +29,20 @@ pub fn others_may_bootstrap(cluster: &Cluster, me: &str) -> bool {
 pub fn other_members(view: &View, cluster: &Cluster) -> Vec<(String, String)> {
     let others = cluster.members.values().filter(|it| it.name != view.me.name && !it.data.api_url.is_empty());
     others.map(|member| (member.name.clone(), member.data.api_url.clone())).collect()
+}
+
+/// The REST addresses of the members that should stream from this node after its promotion, and know `POST /wakeup`.
+/// Patroni may otherwise follow only in its next loop.
+pub fn members_to_wake(view: &View) -> Vec<String> {
+    let mut addresses = Vec::new();
+    for member in view.dcs.cluster.iter().flat_map(|cluster| cluster.members.values()) {
+        let data = &member.data;
+        let major = data.version.split('.').next().and_then(|major| major.parse::<u32>().ok());
+        if member.name != view.me.name && major >= Some(5) && !data.tag("nostream") {
+            addresses.push(data.api_url.clone());
+        }
+    }
+    addresses
 }
 
 /// The last leader, if its keys no longer exist. It may still be running: when `ttl` changes, Patroni opens a new

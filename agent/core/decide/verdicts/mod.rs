@@ -20,6 +20,7 @@ pub mod postgres;
 pub mod restart_filter;
 pub mod rewind;
 pub mod self_report;
+pub mod sites;
 pub mod slots;
 pub mod successors;
 pub mod sync;

@@ -19,13 +19,19 @@ pub fn member(view: &View) -> MemberData {
     // Its archiver may go on for long, and members that have promised to follow it in failsafe mode wait for this.
     let has_handed_over =
         !leads && postgres::is_shut_down(view) && view.job.is_some_and(|job| job.kind == JobKind::Stop);
-    let role = if has_handed_over { MemberRole::Demoted } else { role(view) };
+    let awaits_promotion = leads && !view.settings.pause && server.is_some_and(|server| server.in_recovery);
+    let role = match role(view) {
+        _ if has_handed_over => MemberRole::Demoted,
+        MemberRole::Replica if awaits_promotion => MemberRole::Promoted,
+        role => role,
+    };
     let mut data = MemberData {
         conn_url: view.me.conn_url.clone(),
         api_url: view.me.api_url.clone(),
         state: state(view).as_str().into(),
         role: if has_no_data { MemberRole::Uninitialized } else { role }.as_str().into(),
         version: PATRONI_VERSION.into(),
+        site: view.me.site.clone(),
         proxy_url: view.me.proxy_url.clone(),
         checkpoint_after_promote: unready.then_some(false),
         tags: tags(view),

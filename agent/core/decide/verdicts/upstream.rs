@@ -50,6 +50,14 @@ pub fn own_source(view: &View) -> Option<Upstream> {
     remote(&view.settings).filter(|_| !nostream)
 }
 
+/// The name under which the node `name` streams from `upstream`.
+pub fn application_name<'a>(settings: &'a Settings, name: &'a str, upstream: &Upstream) -> &'a str {
+    if remote(settings).as_ref() != Some(upstream) {
+        return name;
+    }
+    settings.standby_cluster.as_ref().and_then(|standby| standby.application_name.as_deref()).unwrap_or(name)
+}
+
 /// The slot that the node `name` uses on `upstream`, if any.
 pub fn upstream_slot(settings: &Settings, name: &str, upstream: &Upstream) -> Option<String> {
     if !settings.use_slots {

@@ -68,6 +68,7 @@ pub struct View {
 #[derive(Debug, Clone, Default)]
 pub struct Me {
     pub name: String,
+    pub site: Option<String>,
     pub conn_url: String,
     pub api_url: String,
     pub proxy_url: Option<String>,

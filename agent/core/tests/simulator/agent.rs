@@ -99,6 +99,7 @@ impl World {
         let rules = SimulatedRules::new(self.plan.mutation, self.trace.is_on());
         let mut config = config(at.addressed_as.unwrap_or(node), &self.plan.dynamic);
         config.name.clone_from(self.name_in_file(node));
+        config.site = self.site(node).map(str::to_owned);
         config.restapi.connect_address.port = self.next_port(node);
         if self.plan.etcd {
             config.dcs = Dcs::Etcd(Etcd::default());

@@ -4,6 +4,8 @@ use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::{DynamicConfig, Versioned};
 use serde_json::{Value, json};
 
+use labrun_agent_core::config::CrossSite;
+
 use crate::data::Content;
 use crate::event::{Event, Target};
 use crate::focus::Focus;
@@ -36,6 +38,10 @@ pub enum Fault {
     /// Two nodes reach only each other.
     IsolatePair(usize, usize),
     Slow(usize, usize, u64),
+    /// The power of this node's whole site fails.
+    KillSite(usize),
+    /// The nodes of its site reach only each other.
+    IsolateSite(usize),
     FreezeZooKeeper,
     RestartZooKeeper,
     Store(StoreFault),
@@ -46,6 +52,7 @@ pub enum Fault {
     SyncNodes(u64),
     Strict(bool),
     Quorum(bool),
+    CrossSite(CrossSite),
     Pause(bool),
 }
 
@@ -140,6 +147,7 @@ impl World {
     fn draw_change(&mut self) -> Fault {
         match self.random.below(if self.plan.pauses { 8 } else { 4 }) {
             0 | 1 => Fault::SyncNodes(self.random.between(1, 2)),
+            2 if self.plan.has_steady_sites => Fault::Switchover(None),
             2 => Fault::Strict(self.random.one_in(2)),
             3 => Fault::Quorum(self.random.one_in(2)),
             _ => Fault::Pause(self.random.percent(70)),
@@ -155,6 +163,7 @@ impl World {
             Focus::Failsafe | Focus::Promotions | Focus::Obstacles => self.random.between(10_000, 40_000),
             Focus::Timelines | Focus::Excluded => self.random.between(30_000, 60_000),
             Focus::Store | Focus::Losses => self.random.between(1000, 50_000),
+            Focus::Sites => self.random.between(200, 40_000),
             Focus::Takeovers => self.random.between(200, 8000),
             Focus::Votes | Focus::Anything | Focus::Interventions | Focus::StandbyCluster => {
                 self.random.delay(200, 15_000).min(60_000)
@@ -223,6 +232,12 @@ impl World {
                 self.drop_links();
             }
             Fault::Store(fault) => self.inject_in_store(fault, lasts),
+            Fault::KillSite(node) => self.kill_site(node),
+            Fault::IsolateSite(node) => {
+                self.isolate_site(node);
+                repair(self, Repair::Network);
+            }
+            Fault::CrossSite(value) => self.edit_config("synchronous_cross_site", json!(value.as_str())),
             Fault::Switchover(candidate) => self.request_switchover(candidate),
             Fault::SyncNodes(count) => self.edit_config("synchronous_node_count", json!(count)),
             Fault::Strict(strict) => self.edit_config("synchronous_mode_strict", json!(strict)),

@@ -38,6 +38,8 @@ pub enum Focus {
     Interventions,
     /// Random faults in a standby cluster.
     StandbyCluster,
+    /// Sites fail or are cut off, with each value of `synchronous_cross_site`, with and without early takeover.
+    Sites,
     /// A script instead of random faults.
     Scenario(&'static Scenario),
 }
@@ -53,7 +55,7 @@ impl fmt::Display for Focus {
 }
 
 impl Focus {
-    const RANDOM: [Focus; 12] = [
+    const RANDOM: [Focus; 13] = [
         Focus::Votes,
         Focus::Failsafe,
         Focus::Promotions,
@@ -66,6 +68,7 @@ impl Focus {
         Focus::Losses,
         Focus::Interventions,
         Focus::StandbyCluster,
+        Focus::Sites,
     ];
 
     pub fn all() -> impl Iterator<Item = Focus> {
@@ -82,6 +85,7 @@ impl Focus {
         let mut set = |key: &str, value: Value| plan.dynamic.insert(key.into(), value);
         match self {
             Focus::Anything => {}
+            Focus::Sites => plan.spread_over_sites(seed),
             Focus::Scenario(scenario) => scenario.prepare(plan),
             // The agent cannot stop commits from waiting for a standby that ALTER SYSTEM names.
             Focus::Interventions => plan.set("maximum_lag_on_syncnode", json!(-1)),
@@ -149,6 +153,9 @@ impl World {
         if focus == Focus::Losses {
             return Some(self.draw_loss(node, other));
         }
+        if focus == Focus::Sites {
+            return self.random.percent(45).then(|| self.draw_site_fault(node, other));
+        }
         if focus == Focus::Interventions {
             return self.random.percent(40).then(|| self.draw_intervention(node, other));
         }
@@ -158,7 +165,7 @@ impl World {
         let cut_off = Fault::CutBoth(node, self.network.zookeeper());
         let faults = match focus {
             Focus::Anything | Focus::Votes | Focus::Store | Focus::Losses => return None,
-            Focus::Interventions | Focus::StandbyCluster | Focus::Scenario(_) => return None,
+            Focus::Interventions | Focus::StandbyCluster | Focus::Sites | Focus::Scenario(_) => return None,
             // The leader loses ZooKeeper. Meanwhile it also loses a member, or a member's agent is restarted.
             Focus::Failsafe => {
                 [cut_off, cut_off, Fault::CutBoth(node, other), Fault::KillAgent(other), Fault::KillAgent(other)]

@@ -23,6 +23,7 @@
 //! 7. **The cluster recovers.** Within [`HEALTHY_WITHIN`] after the last fault, the leader accepts writes, all other
 //!    nodes stream from it on its timeline, and the sync key and `synchronous_standby_names` have the configured number
 //!    of standbys.
+//! 8. **`synchronous_cross_site` holds** (`sites`).
 
 use labrun_agent_core::cluster::Sync;
 
@@ -158,7 +159,9 @@ impl World {
         if let Some(node) = (0..self.nodes.len()).find(|node| *node != leader && !self.streams_from(*node, leader)) {
             return Some(format!("{} does not stream from the leader {name}", self.names[node]));
         }
-        if self.now > self.ledger.last + ACKNOWLEDGED_WITHIN {
+        let others = self.allowed_standbys(leader).len();
+        let must_wait = others == 0 && self.plan.synchronous && self.is_strict();
+        if !must_wait && self.now > self.ledger.last + ACKNOWLEDGED_WITHIN {
             return Some("no commit is acknowledged".into());
         }
         if self.lacks_successor(leader) {
@@ -168,10 +171,17 @@ impl World {
             return None;
         }
         let sync = keys.sync.as_ref().map(|sync| sync.value.clone()).unwrap_or_default();
-        let (others, wanted) = (self.nodes.len() - 1, self.sync_nodes_wanted().min(self.nodes.len() - 1));
+        let wanted = self.sync_nodes_wanted().min(others);
+        let others = self.preferred_standbys(leader).len().max(wanted);
         let (voters, quorum) = if self.is_quorum_mode() { (others, others - wanted) } else { (wanted, 0) };
         if !sync.is_leader(name) || sync.standbys.len() != voters || sync.quorum as usize != quorum {
             return Some(format!("the sync key is {}", sync.to_json()));
+        }
+        if let Some(why) = self.why_sites_are_wrong(leader, &sync) {
+            return Some(why);
+        }
+        if must_wait {
+            return (primary.required_standbys().0 == 0).then(|| "commits wait for nobody".into());
         }
         let (count, mut of) = primary.required_standbys();
         of.sort();
@@ -182,8 +192,12 @@ impl World {
         self.zookeeper.keys.config.as_ref()?.value.get(key)
     }
 
-    fn is_quorum_mode(&self) -> bool {
+    pub fn is_quorum_mode(&self) -> bool {
         self.configured("synchronous_mode").is_some_and(|mode| mode == "quorum")
+    }
+
+    pub fn is_strict(&self) -> bool {
+        self.configured("synchronous_mode_strict").is_some_and(|strict| strict == true)
     }
 
     fn sync_nodes_wanted(&self) -> usize {

@@ -38,6 +38,7 @@ mod requests;
 mod run;
 mod scenarios;
 mod server;
+mod sites;
 mod store_faults;
 mod store_invariants;
 mod succession;

@@ -44,6 +44,10 @@ pub struct Plan {
     pub has_upheavals: bool,
     /// `wal_receiver_timeout`, in milliseconds.
     pub receiver_timeout: u64,
+    /// The site of each node; empty without sites.
+    pub sites: Vec<&'static str>,
+    /// Neither the sites nor `synchronous_cross_site` nor strict mode change, so each commit must follow them.
+    pub has_steady_sites: bool,
     pub focus: Focus,
     pub mutation: Option<Mutation>,
 }
@@ -97,6 +101,8 @@ impl Plan {
             faults_last: random.pick(&[20_000, 40_000, 80_000]),
             has_upheavals: schedule.has_upheavals,
             receiver_timeout: crate::replication::TIMEOUT,
+            sites: Vec::new(),
+            has_steady_sites: false,
             focus: schedule.focus,
             mutation: schedule.mutation,
         };

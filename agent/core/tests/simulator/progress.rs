@@ -130,7 +130,8 @@ impl World {
             let can_lead = self.is_healthy(it) && self.keys_allow(it, trial);
             self.answers(it) && self.network.connects(node, it) && end(it) > end(node) && !can_lead
         };
-        let lacks_standby = leader.is_some_and(|leader| self.neighbours(leader).next().is_none());
+        let lacks_standby =
+            leader.is_some_and(|leader| !self.neighbours(leader).any(|it| self.may_confirm(leader, it)));
         let has_no_record = self.nodes[node].moves > 0 && self.nodes[node].has_rebooted;
         let has_no_witness = !self.neighbours(node).any(|it| self.is_in_failsafe_key(it));
         let needs_archive =

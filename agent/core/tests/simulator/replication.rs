@@ -183,11 +183,16 @@ impl World {
             return;
         }
         let safe = server.acknowledged(&self.names, flushed);
+        let mut last = None;
         while let Some(point) = server.commits.front().copied().filter(|point| self.wal.end(*point) <= safe) {
             server.commits.pop_front();
             if let Err(why) = self.ledger.acknowledge(&self.wal, point, self.now) {
                 return self.report_violation(format!("{} acknowledges a commit, but {why}", self.names[node]));
             }
+            last = Some(point);
+        }
+        if let Some(what) = last.and_then(|point| self.commit_at_wrong_site(node, point)) {
+            self.report_violation(what);
         }
         self.changed = true;
     }

@@ -22,11 +22,12 @@ impl World {
     fn request_handover(&mut self, candidate: Option<usize>, scheduled_at: Option<String>) {
         // Without a leader, this would be a manual failover.
         let Some(leader) = self.zookeeper.keys.leader_name().map(str::to_owned) else { return };
+        let site = if candidate.is_none() { self.draw_target_site() } else { None };
         let candidate = candidate.map(|node| self.names[node].clone());
-        self.write_request(Failover { leader: Some(leader), candidate, scheduled_at });
+        self.write_request(Failover { leader: Some(leader), candidate, site, scheduled_at });
     }
 
-    fn write_request(&mut self, request: Failover) {
+    pub fn write_request(&mut self, request: Failover) {
         self.log("user", || request.to_json());
         let version = self.zookeeper.keys.failover.as_ref().map_or(0, |old| old.version + 1);
         self.edit(|keys| keys.failover = Some(Versioned { value: request, version }));

@@ -19,6 +19,7 @@ pub struct Summary {
     pub healed_in: u64,
     pub steps: u64,
     pub acknowledged: u64,
+    pub longest_pause: u64,
 }
 
 /// How often the cluster's health is checked after the last fault, in virtual milliseconds.
@@ -98,7 +99,13 @@ fn run_to_end(world: &mut World) -> Result<Summary, String> {
             None => {
                 let healed_in = world.now - since;
                 world.log("world", || format!("healthy after {healed_in} ms"));
-                return Ok(Summary { lasted: world.now, healed_in, steps, acknowledged: world.ledger.count });
+                return Ok(Summary {
+                    lasted: world.now,
+                    healed_in,
+                    steps,
+                    acknowledged: world.ledger.count,
+                    longest_pause: world.ledger.longest_pause,
+                });
             }
             Some(why) if world.now > since + HEALTHY_WITHIN => {
                 return Err(format!("not healthy {} s after the last fault: {why}", HEALTHY_WITHIN / 1000));

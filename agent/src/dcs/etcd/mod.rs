@@ -48,7 +48,7 @@ use tokio::sync::watch;
 pub use changes::follow;
 
 use crate::cluster::Paths;
-use crate::config::{Etcd, PeerAccess};
+use crate::config::Etcd;
 
 /// Why a key could not be read or written.
 #[derive(Debug, Error)]
@@ -190,7 +190,5 @@ async fn revoke(client: &Client, id: i64) {
 }
 
 fn tls(settings: &Etcd) -> Result<Arc<ClientConfig>, String> {
-    let (cacert, identity) = (settings.cacert.clone(), settings.identity.clone());
-    let access = PeerAccess { cacert, identity, ..PeerAccess::default() };
-    crate::tls::client(&access).map_err(|error| error.to_string())
+    crate::tls::etcd(settings).map_err(|error| error.to_string())
 }

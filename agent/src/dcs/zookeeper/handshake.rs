@@ -44,6 +44,8 @@ async fn log_in_with_sasl(stream: &mut Box<dyn Stream>, user: &str, password: &S
     let challenge = match sasl_step(stream, "").await {
         // A server with Kerberos takes the empty message for an invalid ticket.
         Err(Error::Refused(_)) => String::new(),
+        // The session has just been opened on this connection, so the server is not down.
+        Err(Error::Lost) => return Err(Error::Refused(Refusal::SaslEnded)),
         challenge => challenge?,
     };
     let response = sasl::respond(&challenge, user, &password.0).ok_or(Error::Refused(Refusal::NoSasl))?;
@@ -66,4 +68,18 @@ async fn exchange(stream: &mut Box<dyn Stream>, request: Writer) -> Result<Vec<u
     stream.write_all(&frame(&request.done())).await.map_err(|_| Error::Lost)?;
     stream.flush().await.map_err(|_| Error::Lost)?;
     read_frame(stream).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_connection_that_ends_during_the_sasl_login_points_to_the_fips_mode() {
+        let (ours, servers) = tokio::io::duplex(64);
+        drop(servers);
+        let mut stream: Box<dyn Stream> = Box::new(ours);
+        let error = log_in_with_sasl(&mut stream, "user", &Secret("password".into())).await.unwrap_err();
+        assert!(error.to_string().contains("zookeeper.fips-mode=false"), "{error}");
+    }
 }

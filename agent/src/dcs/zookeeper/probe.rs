@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 
 use super::connect::server_name;
+use super::refusal::FIPS_ADVICE;
 use crate::config::ZooKeeper;
 use crate::tls;
 
@@ -33,7 +34,12 @@ pub(super) async fn findings(settings: &ZooKeeper, limit: Duration) -> String {
     for (host, probe) in settings.hosts.iter().zip(probes) {
         found.push(format!("{host} {}", probe.await.unwrap_or_else(|error| error.to_string())));
     }
-    found.join("; ")
+    let found = found.join("; ");
+    // A healthy server that refuses the login can answer like one without a quorum.
+    if settings.sasl.is_some() && found.contains("is a ZooKeeper server") {
+        return format!("{found}. Or the SASL login is refused: {FIPS_ADVICE}");
+    }
+    found
 }
 
 async fn probe(host: String, tls: Option<Arc<ClientConfig>>, limit: Duration) -> String {
@@ -168,5 +174,13 @@ mod tests {
             let found = findings(&settings, Duration::from_secs(30)).await;
             assert!(found.contains("does not use TLS"), "{found}");
         }
+    }
+
+    #[tokio::test]
+    async fn with_sasl_the_fips_mode_is_named_as_a_cause() {
+        let hosts = vec![server(Some(b"This ZooKeeper instance is not currently serving requests\n")).await];
+        let sasl = Some(("user".to_owned(), crate::config::Secret("password".into())));
+        let found = findings(&ZooKeeper { hosts, sasl, ..ZooKeeper::default() }, Duration::from_secs(30)).await;
+        assert!(found.contains("zookeeper.fips-mode=false"), "{found}");
     }
 }

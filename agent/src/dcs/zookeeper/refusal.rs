@@ -2,6 +2,10 @@
 
 use thiserror::Error;
 
+/// A patch upgrade of ZooKeeper breaks a login that has worked, and the server does not tell its clients why (ZOOKEEPER-5043).
+pub(super) const FIPS_ADVICE: &str =
+    "ZooKeeper 3.9.6 and later accept DIGEST-MD5 only if they are started with `-Dzookeeper.fips-mode=false`";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum Refusal {
     #[error("the key does not exist")]
@@ -18,8 +22,12 @@ pub enum Refusal {
     Login,
     #[error("the server accepts only clients that log in: check `zookeeper.auth_data`")]
     LoginRequired,
-    #[error("the server does not offer SASL with DIGEST-MD5, which `sasl` in `zookeeper.auth_data` needs")]
+    #[error(
+        "the server does not offer SASL with DIGEST-MD5, which `sasl` in `zookeeper.auth_data` needs. {FIPS_ADVICE}"
+    )]
     NoSasl,
+    #[error("the server has closed the connection during the SASL login. {FIPS_ADVICE}")]
+    SaslEnded,
     #[error("the session has expired")]
     Expired,
     #[error("the quota of the cluster's path is used up")]

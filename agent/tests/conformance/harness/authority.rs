@@ -53,6 +53,12 @@ impl Authority {
 
     /// Sends a request over TLS and returns the first line of the answer; empty if the node rejects the TLS session.
     pub async fn ask(&self, node: &Node, request: &str, with_certificate: bool) -> String {
+        let answer = self.whole_answer(node, request, with_certificate).await;
+        answer.lines().next().unwrap_or_default().trim().to_owned()
+    }
+
+    /// Like [`Self::ask`], with the headers and the body.
+    pub async fn whole_answer(&self, node: &Node, request: &str, with_certificate: bool) -> String {
         let mut command = Command::new("openssl");
         command.args(["s_client", "-quiet", "-verify_return_error", "-connect", &node.rest_address().to_string()]);
         command.arg("-CAfile").arg(self.file("ca.crt"));
@@ -61,6 +67,6 @@ impl Authority {
         }
         // With -quiet, openssl continues after the end of its input, until the server closes the connection.
         let output = process::run_with(command, &format!("{request} HTTP/1.0\r\n\r\n"), Duration::from_secs(30)).await;
-        output.stdout.lines().next().unwrap_or_default().trim().to_owned()
+        output.stdout
     }
 }

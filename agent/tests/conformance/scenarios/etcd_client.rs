@@ -1,7 +1,7 @@
 //! The operations of the store on real etcd servers, and what happens to a session when servers or settings change.
 
 use labrun_agent::cluster::Sync;
-use labrun_agent::config::{Dcs, Endpoint, Etcd as Settings, Secret};
+use labrun_agent::config::{Dcs, Endpoint, Etcd as Settings, Secret, ServerCheck};
 use labrun_agent::dcs::{Event, Written};
 use labrun_agent::decide::Write;
 use serde_json::json;
@@ -135,8 +135,20 @@ pub async fn etcd_certificate(stage: &Stage) {
         ensure(matches!(open(trusted.clone()).await, Event::Connected(_)), || "etcd is unreachable".to_owned())
     })
     .await;
-    let Event::Unreachable(reason) = open(Settings { cacert: None, ..trusted }).await else { panic!("it was trusted") };
+    let Event::Unreachable(reason) = open(Settings { cacert: None, ..trusted.clone() }).await else {
+        panic!("it was trusted")
+    };
     assert!(reason.contains("certificate"), "{reason}");
+
+    // Only `verify: false` accepts an unknown CA.
+    let unknown_ca = |server_check| Settings { cacert: None, server_check, ..trusted.clone() };
+    assert!(matches!(open(unknown_ca(ServerCheck::Issuer)).await, Event::Unreachable(_)));
+    assert!(matches!(open(unknown_ca(ServerCheck::Nothing)).await, Event::Connected(_)));
+
+    // etcd reads its certificate for each connection.
+    authority.sign(&["127.0.0.2".to_owned()]).await;
+    assert!(matches!(open(trusted.clone()).await, Event::Unreachable(_)), "the certificate is for another host");
+    assert!(matches!(open(Settings { server_check: ServerCheck::Issuer, ..trusted }).await, Event::Connected(_)));
 }
 
 /// A session continues until new settings work.

@@ -86,6 +86,7 @@ pub mod shape;
 pub mod shared_archive;
 pub mod short_lease;
 pub mod shutdown;
+pub mod sites;
 pub mod slot_upkeep;
 pub mod slot_wal;
 pub mod slots;

@@ -15,10 +15,11 @@ async fn run(stage: &Stage, cluster: &Cluster, program: Ctl, line: &str, editor:
     process::run(command, ctl::LIMIT).await
 }
 
-/// One cluster with a synchronous standby, tags, a pending restart, a history, a pause and a scheduled switchover.
+/// One cluster with a synchronous standby, sites, tags, a pending restart, a history, a pause and a scheduled switchover.
 pub async fn same_output_as_patronictl(stage: &Stage) {
     let tags = json!({"tags": {"nofailover": true, "nosync": true, "city": "Томск", "replicatefrom": "pg1"}});
-    let cluster = stage.cluster(3).dcs(json!({"synchronous_mode": true})).node(2, tags).started().await;
+    let plan = stage.cluster(3).dcs(json!({"synchronous_mode": true})).node(2, tags);
+    let cluster = plan.with(json!({"site": "east"})).node(2, json!({"site": "west"})).started().await;
     cluster.synchronous(0, &[1]).await;
     let (scope, far) = (&cluster.scope, "2199-01-01T00:00:00+00:00");
     let own = async |line: &str| {
@@ -42,7 +43,16 @@ pub async fn same_output_as_patronictl(stage: &Stage) {
     let query = r#"query -U postgres -d postgres -c "select 1 a, true b, null c, 'on' d, 1.5::float8 e" --format"#;
     let formats = ["list -f", "list -e -f", "history -f", query].into_iter();
     let formats = formats.flat_map(|line| ["pretty", "tsv", "json", "yaml"].map(|format| format!("{line} {format}")));
-    let others = ["topology", "show-config", "dsn", "dsn -m pg3", "pause", "edit-config -s ttl=77", "switchover"];
+    let others = [
+        "topology",
+        "list --site east",
+        "show-config",
+        "dsn",
+        "dsn -m pg3",
+        "pause",
+        "edit-config -s ttl=77",
+        "switchover",
+    ];
     for line in formats.chain(others.map(str::to_owned)) {
         // WAL can be written between the two.
         until(&format!("`{line}` prints the same"), async || {

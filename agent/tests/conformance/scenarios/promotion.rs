@@ -87,3 +87,25 @@ pub async fn promotion_keeps_failing(stage: &Stage) {
     std::fs::write(node.dir.join("broken"), "").unwrap();
     cluster.leads(1).await;
 }
+
+/// The holder of the lease is listed as `promoted` until its PostgreSQL is a primary. It then wakes the other members.
+pub async fn role_during_a_promotion(stage: &Stage) {
+    let folder = stage.folder("promotion");
+    let (script, gate) = (folder.join("wait"), folder.join("go"));
+    stage.script(&script, &format!("#!/bin/sh\nuntil [ -e {} ]; do sleep 0.1; done\n", gate.display()));
+    let plan = stage.cluster(3).node(1, json!({"postgresql": {"pre_promote": script}}));
+    let cluster = plan.node(2, json!({"tags": {"nofailover": true}, "log": {"level": "DEBUG"}})).started().await;
+    let is_listed_as = async |expected: &str| {
+        until(&format!("pg2 has the role {expected}"), async || {
+            let listed = cluster[1].get("/cluster").await?.json();
+            ensure(listed["members"][0]["role"] == expected, || listed.to_string())
+        })
+        .await;
+    };
+
+    cluster[0].stop().await;
+    is_listed_as("promoted").await;
+    std::fs::write(gate, "").unwrap();
+    is_listed_as("leader").await;
+    cluster[2].logs("POST /wakeup 200", 1).await;
+}

@@ -208,7 +208,7 @@ pub async fn rest_metrics(stage: &Stage) {
     }
     let label = r#"{scope="rest_metrics",name="pg1"}"#;
     for line in ["patroni_primary", "patroni_postgres_running", "patroni_postgres_timeline", "patroni_version"] {
-        let value = if line == "patroni_version" { "040" } else { "1" };
+        let value = if line == "patroni_version" { "050" } else { "1" };
         assert!(bodies[0].contains(&format!("{line}{label} {value}")), "{line} in\n{}", bodies[0]);
     }
     assert!(bodies[1].contains(r#"patroni_replica{scope="rest_metrics",name="pg2"} 1"#), "{}", bodies[1]);
@@ -272,7 +272,7 @@ pub async fn rest_wire(stage: &Stage) {
     let status = ask("GET /patroni HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\n\r\n").await;
     let (head, body) = status.split_once("\r\n\r\n").unwrap();
     let lines: Vec<_> = head.split("\r\n").collect();
-    assert_eq!((lines[0], lines[1]), ("HTTP/1.0 200 OK", "Server: Patroni/4.1.5"), "{head}");
+    assert_eq!((lines[0], lines[1]), ("HTTP/1.0 200 OK", "Server: Patroni/5.0.0"), "{head}");
     assert!(lines[2].starts_with("Date: ") && lines[2].ends_with(" GMT"), "{head}");
     assert_eq!(lines[3..], ["Content-Type: application/json", "X-Frame-Options: DENY"], "{head}");
     assert!(body.starts_with("{\"state\": \"running\""), "{body}");

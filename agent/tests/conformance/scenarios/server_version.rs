@@ -28,3 +28,24 @@ pub async fn defaults_of_the_servers_version(stage: &Stage) {
     let is_tested = manual.lines().any(|line| line.starts_with("| PostgreSQL |") && line.contains(&major));
     assert_eq!(leader.log().matches("was not tested with PostgreSQL").count(), usize::from(!is_tested));
 }
+
+/// Since PostgreSQL 17, logical consumers wait for the slot of the synchronous standby. Older versions go on without that.
+pub async fn synchronized_standby_slots(stage: &Stage) {
+    let dynamic = json!({"synchronous_mode": true, "manage_synchronized_standby_slots": true});
+    let cluster = stage.cluster(2).dcs(dynamic).started().await;
+    cluster.synchronous(0, &[1]).await;
+    let has_it = cluster[0].value("select current_setting('server_version_num')::int >= 170000").await.unwrap() == "t";
+    let slots_are = async |slots: &str| {
+        let show = "select current_setting('synchronized_standby_slots', true)";
+        cluster.shows(0, show, if has_it { slots } else { "" }).await;
+    };
+    slots_are("pg2").await;
+
+    cluster.edit_config(json!({"manage_synchronized_standby_slots": false})).await;
+    slots_are("").await;
+    cluster.edit_config(json!({"manage_synchronized_standby_slots": true})).await;
+    slots_are("pg2").await;
+    cluster[1].stop().await;
+    cluster.synchronous(0, &[]).await;
+    slots_are("").await;
+}

@@ -38,3 +38,18 @@ pub async fn rest_tls_survives_a_bad_reload(stage: &Stage) {
     })
     .await;
 }
+
+/// The metrics show when the certificate expires, which is in two days.
+pub async fn certificate_expiry_is_a_metric(stage: &Stage) {
+    let authority = Authority::new(&stage.folder("tls")).await;
+    let files = json!({"restapi": {"certfile": authority.file("node.crt"), "keyfile": authority.file("node.key")}});
+    let cluster = stage.cluster(1).with(files).prepared();
+    authority.sign(&[cluster[0].address.to_string()]).await;
+    cluster.start().await;
+
+    let metrics = authority.whole_answer(&cluster[0], "GET /metrics", false).await;
+    let line = metrics.lines().find(|line| line.starts_with("patroni_restapi_certificate_expiry{")).expect(&metrics);
+    let expiry: f64 = line.rsplit(' ').next().unwrap().parse().unwrap();
+    let days = (expiry - jiff::Timestamp::now().as_second() as f64) / 86_400.0;
+    assert_eq!(days.round(), 2.0, "{line}");
+}

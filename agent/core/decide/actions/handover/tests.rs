@@ -11,7 +11,8 @@ fn requested(leader: Option<&str>, candidate: Option<&str>) -> View {
     add_member(&mut view, "pg3", "127.0.1.3");
     view.settings.parameters.insert("wal_level".into(), "logical".into());
     view.settings.sync_mode = crate::config::SyncMode::Off;
-    let value = Failover { leader: leader.map(Into::into), candidate: candidate.map(Into::into), scheduled_at: None };
+    let value =
+        Failover { leader: leader.map(Into::into), candidate: candidate.map(Into::into), ..Failover::default() };
     let cluster = view.dcs.cluster.as_mut().unwrap();
     (cluster.failover, cluster.sync) = (Some(Versioned { value, version: 1 }), None);
     answer(&mut view, POSITION);
@@ -61,7 +62,7 @@ fn a_manual_failover_does_not_wait() {
 fn a_fit_candidate_is_named_if_the_race_could_choose_another() {
     let mut view = requested(Some("pg1"), None);
     view.facts.preparation = Preparation::Done(vec!["pg3".into()]);
-    let failover = Failover { leader: Some("pg1".into()), candidate: Some("pg2".into()), scheduled_at: None };
+    let failover = Failover { leader: Some("pg1".into()), candidate: Some("pg2".into()), ..Failover::default() };
     assert_eq!(first(&view), Write::Failover { failover, version: Some(1) }.into());
 }
 

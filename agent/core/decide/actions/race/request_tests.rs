@@ -10,7 +10,7 @@ const LONG_AGO: Moment = Moment(NOW.0 - 600_000);
 
 fn request(view: &mut View, leader: Option<&str>, candidate: Option<&str>, at: Moment) {
     let failover =
-        Failover { leader: leader.map(Into::into), candidate: candidate.map(Into::into), scheduled_at: None };
+        Failover { leader: leader.map(Into::into), candidate: candidate.map(Into::into), ..Failover::default() };
     view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: failover, version: 0 });
     view.facts.failover_changed = at;
 }

@@ -202,7 +202,7 @@ fn a_switchover_excludes_the_old_leader_and_allows_the_candidate() {
         wanted(&view)
     };
     assert_eq!(ask(Failover { leader: Some("pg1".into()), ..Default::default() }), []);
-    let to_me = Failover { leader: Some("pg2".into()), candidate: Some("pg1".into()), scheduled_at: None };
+    let to_me = Failover { leader: Some("pg2".into()), candidate: Some("pg1".into()), ..Failover::default() };
     assert_eq!(ask(to_me), [acquire()]);
 }
 
@@ -383,13 +383,14 @@ fn a_member_on_a_newer_timeline_takes_precedence_over_one_with_more_wal() {
 fn a_switchover_to_this_node_needs_votes_and_a_manual_failover_does_not() {
     let mut view = quorum();
     let mut ask = |leader: Option<&str>| {
-        let failover = Failover { leader: leader.map(Into::into), candidate: Some("pg1".into()), scheduled_at: None };
+        let failover =
+            Failover { leader: leader.map(Into::into), candidate: Some("pg1".into()), ..Failover::default() };
         view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: failover, version: 0 });
         wanted(&view)
     };
     assert_eq!((ask(Some("pg2")), ask(None)), (vec![], vec![acquire()]));
     answer(&mut view, "pg3", Some(Peer { priority: 9, ..peer(POSITION) }));
-    let failover = Failover { leader: Some("pg2".into()), candidate: Some("pg1".into()), scheduled_at: None };
+    let failover = Failover { leader: Some("pg2".into()), candidate: Some("pg1".into()), ..Failover::default() };
     view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: failover, version: 0 });
     assert_eq!(first(&view), acquire());
 }

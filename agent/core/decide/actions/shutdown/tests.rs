@@ -23,7 +23,7 @@ fn stalled(mut view: View, kind: Option<JobKind>, state: ControlState, seconds: 
 
 fn switchover(state: ControlState, seconds: u64) -> View {
     let mut view = primary();
-    let value = Failover { leader: Some("pg1".into()), candidate: Some("pg2".into()), scheduled_at: None };
+    let value = Failover { leader: Some("pg1".into()), candidate: Some("pg2".into()), ..Failover::default() };
     view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value, version: 1 });
     stalled(view, Some(JobKind::Stop), state, seconds)
 }

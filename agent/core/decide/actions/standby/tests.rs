@@ -11,6 +11,7 @@ fn section() -> StandbyCluster {
     StandbyCluster {
         host: Some("10.1.1.1".into()),
         port: 6000,
+        application_name: None,
         slot: Some("Stand-by".into()),
         restore_command: None,
         archive_cleanup_command: None,

@@ -10,7 +10,7 @@ use crate::decide::actions::decision::{Chore, Write};
 use crate::decide::actions::sync::step::Step;
 use crate::decide::verdicts::health;
 use crate::decide::verdicts::sync::setting::Promise;
-use crate::decide::verdicts::sync::{in_force, senders, setting};
+use crate::decide::verdicts::sync::{cross_site, in_force, senders, setting};
 use crate::decide::view::{Server, View};
 
 /// A server without a sign of work for longer may hang. Its standbys must then stay able to take over.
@@ -43,8 +43,9 @@ pub fn remove_lost_standbys(view: &View, cluster: &Cluster, server: &Server) -> 
         return Some(Step::act(Write::Sync { sync: Sync::new(&view.me.name, kept), version }));
     }
 
-    // Any other standby may confirm the commits, although it does not enter the key.
+    // Any other standby at an allowed site may confirm the commits, although it does not enter the key.
     let others = cluster.members.values().filter(|it| it.data.may_be_synchronous() && it.name != view.me.name);
+    let others = others.filter(|it| cross_site::allows(view, it.data.site.as_deref()));
     let others = Promise { count: 1, of: others.map(|it| &it.name).filter(streams).collect() };
     let names = match kept.as_slice() {
         [] if others.of.is_empty() => in_force::names_without_standbys(view),

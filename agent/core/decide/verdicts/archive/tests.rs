@@ -25,7 +25,7 @@ fn request_lease(view: &mut View) {
 }
 
 fn request(view: &mut View, leader: Option<&str>, candidate: &str) {
-    let value = Failover { leader: leader.map(Into::into), candidate: Some(candidate.into()), scheduled_at: None };
+    let value = Failover { leader: leader.map(Into::into), candidate: Some(candidate.into()), ..Failover::default() };
     let mut cluster = keys(view).clone();
     cluster.failover = Some(Versioned { value, version: 0 });
     view.learn_cluster(cluster, NOW);

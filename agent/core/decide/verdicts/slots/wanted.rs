@@ -289,6 +289,7 @@ mod tests {
         view.settings.standby_cluster = Some(crate::config::StandbyCluster {
             host: None,
             port: 5432,
+            application_name: None,
             slot: None,
             restore_command: None,
             archive_cleanup_command: None,

@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, Lsn, Member};
 use crate::decide::verdicts::failover;
 use crate::decide::verdicts::sync::names::Names;
-use crate::decide::verdicts::sync::senders;
+use crate::decide::verdicts::sync::{cross_site, senders};
 use crate::decide::view::{View, WalSender};
 
 /// A standby that streams from this node and may be synchronous.
@@ -23,7 +23,7 @@ impl Able<'_> {
 
 /// All suitable standbys, ordered by priority, then current synchronous state, then WAL position. Nodes that may not
 /// become the leader come last. Standbys that lag too far behind, or that should stream from another standby, are
-/// excluded.
+/// excluded. `synchronous_cross_site` can exclude more, and takes precedence over the priority.
 pub fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, senders: &'a [WalSender]) -> Vec<Able<'a>> {
     let eligible = |member: &&Member| {
         !member.name.eq_ignore_ascii_case(&view.me.name) && member.data.is_running() && member.data.may_be_synchronous()
@@ -56,6 +56,7 @@ pub fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, senders: &'a
         };
         able.retain(|able| newest.since(able.position) <= limit);
     }
+    able.retain(|able| cross_site::allows(view, able.member.data.site.as_deref()));
     // Commits would wait for a lost machine until its member key expires. Its agent's silence is only a reason to replace
     // it, and never to do without a synchronous standby.
     let responds = |able: &Able| {
@@ -65,6 +66,14 @@ pub fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, senders: &'a
     if able.iter().filter(|able| responds(able)).count() >= view.settings.sync_node_count {
         able.retain(responds);
     }
+    arranged_by_site(view, able)
+}
+
+fn arranged_by_site<'a>(view: &View, mut able: Vec<Able<'a>>) -> Vec<Able<'a>> {
+    let arranged = cross_site::arrange(view, able.iter().map(|able| able.member).collect());
+    let place = |able: &Able| arranged.iter().position(|member| member.name == able.member.name);
+    able.retain(|able| place(able).is_some());
+    able.sort_by_key(place);
     able
 }
 
@@ -107,6 +116,7 @@ fn cascades(members: &[&Member], connected: &Names, member: &Member) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::CrossSite;
     use crate::decide::testing::*;
 
     /// pg1 is the leader; pg2, pg3 and pg4 stream from it.
@@ -222,5 +232,48 @@ mod tests {
         let mut view = three();
         sender(&mut view, "pg2").flushed = Lsn(0);
         assert_eq!(names(&view), ["pg3", "pg4"]);
+    }
+
+    /// pg1 and pg2 are at the site a, pg3 and pg4 at b.
+    fn on_two_sites(setting: CrossSite) -> View {
+        let mut view = three();
+        view.settings.cross_site = setting;
+        for (name, site) in [("pg1", "a"), ("pg2", "a"), ("pg3", "b"), ("pg4", "b")] {
+            set_site(&mut view, name, Some(site));
+        }
+        view
+    }
+
+    #[test]
+    fn synchronous_cross_site_selects_and_orders_the_standbys() {
+        let picked = |setting, count| {
+            let mut view = on_two_sites(setting);
+            view.settings.sync_node_count = count;
+            names(&view).join(" ")
+        };
+        assert_eq!(picked(CrossSite::Any, 1), "pg2 pg3 pg4");
+        assert_eq!(picked(CrossSite::LocalOnly, 2), "pg2");
+        assert_eq!(picked(CrossSite::RemoteOnly, 3), "pg3 pg4");
+        assert_eq!(picked(CrossSite::PreferLocal, 1), "pg2");
+        assert_eq!(picked(CrossSite::PreferLocal, 2), "pg2 pg3");
+        assert_eq!(picked(CrossSite::PreferRemote, 1), "pg3 pg4");
+        assert_eq!(picked(CrossSite::PreferRemote, 3), "pg3 pg4 pg2");
+        assert_eq!(picked(CrossSite::Balanced, 2), "pg3 pg2 pg4");
+    }
+
+    #[test]
+    fn a_preferred_standby_that_may_not_lead_comes_after_the_reserve() {
+        let mut view = on_two_sites(CrossSite::PreferLocal);
+        tag(&mut view, "pg2", "nofailover", true.into());
+        assert_eq!(names(&view), ["pg3", "pg2"]);
+    }
+
+    #[test]
+    fn a_standby_without_a_site_is_neither_local_nor_remote() {
+        let mut view = on_two_sites(CrossSite::RemoteOnly);
+        set_site(&mut view, "pg3", None);
+        assert_eq!(names(&view), ["pg4"]);
+        view.settings.cross_site = CrossSite::Balanced;
+        assert_eq!(names(&view), ["pg4", "pg2", "pg3"]);
     }
 }

@@ -4,7 +4,7 @@ use crate::cluster::Cluster;
 use crate::config::{NOBODY, SyncMode};
 use crate::decide::verdicts::sync::names::Names;
 use crate::decide::verdicts::sync::setting::Promise;
-use crate::decide::verdicts::sync::{senders, setting};
+use crate::decide::verdicts::sync::{cross_site, senders, setting};
 use crate::decide::view::View;
 
 /// The setting while no standby is selected: any one member that may be synchronous, so that commits continue as soon
@@ -19,7 +19,13 @@ pub fn names(view: &View) -> String {
     let former = view.pg.server.as_ref().map(|server| setting::promise(&server.sync_names).of).unwrap_or_default();
     let known = members().map(|member| &member.name).chain(former.iter()).map(String::as_str);
     let usable = known.filter(|name| !excluded.contains(name) && senders::objection(view, name).is_none());
+    let usable = usable.filter(|name| cross_site::allows(view, site_of(view, name)));
     setting::any_of(&Promise { count: 1, of: usable.chain([NOBODY]).collect() })
+}
+
+/// `None` for a standby without a member key, which may have been listed under another `synchronous_cross_site`.
+fn site_of<'a>(view: &'a View, name: &'a str) -> Option<&'a str> {
+    senders::members_called(view, name).next()?.data.site.as_deref()
 }
 
 pub fn is_on(view: &View) -> bool {

@@ -1,11 +1,12 @@
 //! Mutations: rules of the agent that are weakened, one at a time, to check that the simulator detects it. A mutation
 //! changes the view that `decide` gets (`view`), the actions that it returns (`actions`), or what the agent remembers of
-//! the store's keys (`store`). `requests`, `postgres`, `standby` and `takeover` do both for the rules of their topic.
+//! the store's keys (`store`). `requests`, `postgres`, `sites`, `standby` and `takeover` do both for the rules of their topic.
 
 mod actions;
 mod postgres;
 mod requests;
 mod rules;
+mod sites;
 mod standby;
 mod store;
 mod table;
@@ -337,6 +338,24 @@ pub enum Mutation {
     JudgesByTheEndOfWal,
     /// Old data follows a leader without a comparison of its last record.
     SkipsTheLastRecord,
+    /// Takes synchronous standbys from any site, despite `local_only` or `remote_only`.
+    ConfirmsAtAnySite,
+    /// In strict mode without a standby, members of all sites may confirm commits.
+    WaitsForAnySite,
+    /// The same while it cannot query PostgreSQL.
+    ForgetsSitesWhileUnobserved,
+    /// Treats `prefer_local` and `prefer_remote` like `any`.
+    PrefersNoSite,
+    /// Treats `balanced` like `any`.
+    DoesNotBalanceSites,
+    /// An election does not prefer the last leader's site.
+    ForgetsTheLeadersSite,
+    /// An early takeover does not either.
+    TakesOverAtAnySite,
+    /// Leaves the lease to a member at the leader's site without a time limit.
+    WaitsForTheLeadersSite,
+    /// A switchover to a site goes to any member.
+    IgnoresTheTargetSite,
 }
 
 /// The value of LABRUN_SIM_MUTATION.

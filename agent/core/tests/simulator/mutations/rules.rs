@@ -48,6 +48,7 @@ impl Rules for SimulatedRules {
                 let seen = mutation.change_view(view);
                 let mut decision = decide::decide(&seen, now);
                 mutation.change_actions(&seen, &mut decision.actions);
+                mutation.change_site_actions(&seen, &mut decision.actions);
                 mutation.change_takeover_actions(&mut decision.actions);
                 decision
             }

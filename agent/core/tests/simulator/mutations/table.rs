@@ -3,7 +3,7 @@
 use super::Mutation;
 use crate::focus::Focus;
 use crate::scenarios::{
-    absences, checkpoints, data, elections, identities, old_data, others, requests, restarts, restores, standby,
+    absences, checkpoints, data, elections, identities, old_data, others, requests, restarts, restores, sites, standby,
     stragglers, takeovers,
 };
 
@@ -156,6 +156,15 @@ impl Mutation {
             Mutation::DoubtsForEver => Focus::Scenario(&restores::SWITCHOVER_AFTER_A_LOSS),
             Mutation::TrustsAnAdoptedStandby => Focus::Scenario(&data::ADOPTED_STANDBY),
             Mutation::PromotesDuringAShutdown => Focus::Scenario(&others::SHUTDOWN_IN_A_PROMOTION),
+            Mutation::ConfirmsAtAnySite
+            | Mutation::WaitsForAnySite
+            | Mutation::PrefersNoSite
+            | Mutation::DoesNotBalanceSites => Focus::Sites,
+            Mutation::ForgetsSitesWhileUnobserved => Focus::Scenario(&sites::REMOTE_SITE_LOST_UNOBSERVED),
+            Mutation::ForgetsTheLeadersSite => Focus::Scenario(&sites::LOCAL_FAILOVER),
+            Mutation::TakesOverAtAnySite => Focus::Scenario(&sites::LOCAL_TAKEOVER),
+            Mutation::WaitsForTheLeadersSite => Focus::Scenario(&sites::LOCAL_MEMBER_CUT_OFF),
+            Mutation::IgnoresTheTargetSite => Focus::Scenario(&sites::SWITCHOVER_TO_A_SITE),
             _ => Focus::Anything,
         }
     }
@@ -327,5 +336,14 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (JudgesByTheEndOfWal, "becomes a primary without the commit", 0),
         (SkipsTheLastRecord, "WAL that does not continue its own", 0),
         (HidesArchiveErrors, "becomes a primary without the commit", 0),
+        (ConfirmsAtAnySite, "excludes its site", 0),
+        (WaitsForAnySite, "excludes its site", 0),
+        (ForgetsSitesWhileUnobserved, "excludes its site", 0),
+        (PrefersNoSite, "does not have the sites of prefer", 0),
+        (DoesNotBalanceSites, "does not have the sites of balanced", 0),
+        (ForgetsTheLeadersSite, "at the wrong site", 0),
+        (TakesOverAtAnySite, "at the wrong site", 0),
+        (WaitsForTheLeadersSite, "no standby takes over in time", 0),
+        (IgnoresTheTargetSite, "at the wrong site", 0),
     ]
 };

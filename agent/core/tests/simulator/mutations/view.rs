@@ -16,6 +16,7 @@ impl Mutation {
         self.change_request(&mut seen);
         self.change_postgres_view(&mut seen);
         self.change_standby_view(&mut seen);
+        self.change_site_view(&mut seen);
         self.change_takeover_view(&mut seen);
         let (me, session, leads) = (view.me.name.clone(), view.dcs.session, view.leads());
         let primary = is_primary(view);

@@ -13,6 +13,7 @@ pub mod requests;
 pub mod restarts;
 pub mod restores;
 mod script;
+pub mod sites;
 pub mod standby;
 pub mod stragglers;
 pub mod takeovers;
@@ -57,6 +58,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         takeovers::ALL,
         old_data::ALL,
         checkpoints::ALL,
+        sites::ALL,
     ]
     .into_iter()
     .flatten()

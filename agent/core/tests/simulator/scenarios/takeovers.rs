@@ -25,7 +25,7 @@ pub const ALL: &[Scenario] = &[
 /// The longest election in etcd, with its default settings.
 const ELECTION: u64 = 2000;
 
-fn await_group(script: &mut Script, leader: usize) -> &mut Script {
+pub(super) fn await_group(script: &mut Script, leader: usize) -> &mut Script {
     // A standby forgets its promise if an older read of the keys arrives after it. Until the next request the lease decides.
     let is_ready = move |world: &World| {
         let mut standbys =
