@@ -161,7 +161,7 @@ fn leaving(facts: &[Fact]) -> Option<String> {
     let at = facts.iter().rposition(|fact| matches!(fact.source, Source::Operation { .. }))?;
     let request = facts[at].operation()?;
     let mut leaders = facts[at..].iter().filter_map(|fact| fact.cluster()?.cluster.leader);
-    let is_unfinished =
-        restore::is_unfinished(&request.response.body) && leaders.all(|leader| request.response.node == leader);
+    let is_unfinished = request.response.body.as_str().is_some_and(restore::is_unfinished)
+        && leaders.all(|leader| request.response.node == leader);
     request.member.filter(|_| is_unfinished)
 }

@@ -150,19 +150,22 @@ pub(super) fn from_value(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Conf
         if r.get(&["postgresql", "authentication", section, "password"]).is_none() {
             let text = format!("`postgresql.authentication.{section}` has no password");
             let place = r.nearest(&["postgresql", "authentication", section]);
-            let (file, line) = place.map_or((String::new(), 0), |(source, key)| (source.file.clone(), key.line));
+            let (file, line) =
+                place.map_or((String::new(), 0), |(source, key)| (source.file.clone(), source.tree.line(key)));
             warnings.push(Warning { file, line, text });
         }
     }
     let (watchdog, wrong) = WatchdogConfig::from_map(&r.map(&["watchdog"])?);
     if let Some(text) = wrong {
         let place = r.nearest(&["watchdog", "mode"]);
-        let (file, line) = place.map_or((String::new(), 0), |(source, key)| (source.file.clone(), key.line));
+        let (file, line) =
+            place.map_or((String::new(), 0), |(source, key)| (source.file.clone(), source.tree.line(key)));
         warnings.push(Warning { file, line, text });
     }
     for (switch, priority) in [("nofailover", "failover_priority"), ("nosync", "sync_priority")] {
         let place = r.nearest(&["tags", switch]);
-        let (file, line) = place.map_or((String::new(), 0), |(source, key)| (source.file.clone(), key.line));
+        let (file, line) =
+            place.map_or((String::new(), 0), |(source, key)| (source.file.clone(), source.tree.line(key)));
         let conflict = conflict(r, switch, priority).map(|text| Warning { file, line, text });
         warnings.extend(conflict);
     }

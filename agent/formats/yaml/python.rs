@@ -17,7 +17,7 @@ impl PlainScalars {
     /// Finds them in a text that is valid YAML.
     pub fn of(text: &str) -> PlainScalars {
         let scalars = Parser::new_from_str(text).map_while(Result::ok).filter_map(|(event, span)| match event {
-            Event::Scalar { value, style: ScalarStyle::Plain, tag, .. } => {
+            Event::Scalar { value, style: ScalarStyle::Plain { .. }, tag, .. } => {
                 let is_text = tag.is_some_and(|tag| matches!(tag.core_suffix(), Some("str" | "binary")));
                 (!is_text).then_some((span.byte_range()?, value))
             }

@@ -12,7 +12,7 @@ use labrun_lab::{Text, text};
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_topology::Credentials;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::members::{Member, Role};
 use super::{ProjectCopy, ProjectError};
