@@ -391,9 +391,11 @@ fn a_job_that_cannot_get_the_image_does_not_report_fewer_points() {
 fn a_students_file_does_not_run_as_the_superuser_by_default() {
     let dir = tempfile::tempdir().expect("a folder");
     let lab = "lab: labrun/v1\nname: sql\ntitle: SQL\ntopology: {nodes: {db: {kind: postgres, agent: none}}}\n\
-               submission: {files: [solution.sql]}\n\
+               submission: {files: [solution.sql], project: project}\n\
                parts: [{id: runs, title: Runs, steps: [{sql: {on: db, file: solution.sql}, expect: [count > 0]}]}]\n";
     std::fs::write(dir.path().join("lab.yaml"), lab).expect("written");
+    std::fs::create_dir(dir.path().join("project")).expect("a folder");
+    std::fs::write(dir.path().join("project/compose.yaml"), "services: {db: {image: postgres}}").expect("written");
     let output = labrun(&["validate", "."], dir.path());
     assert!(code(&output) != 0 && err(&output).contains("LR0147"), "{}", err(&output));
 }

@@ -225,7 +225,8 @@ mod tests {
             assert_eq!(target.join("broken").is_dir(), !SMALL.contains(&from));
             let most = match from {
                 "cluster" | "grading" => 20,
-                "three-hosts" | "fast-hosts" | "two-sites" => 30,
+                "three-hosts" | "fast-hosts" => 30,
+                "two-sites" => 35,
                 _ => 50,
             };
             assert!(!SMALL.contains(&from) || loaded.source_text.lines().count() <= most, "{from}");

@@ -41,9 +41,9 @@ fn an_unknown_key_of_compose_is_an_error_only_if_it_is_misspelled_or_misplaced()
         &[
             (&[image("image: haproxy:2.4\n    umask: '0027'")], &[]),
             (&[(COMPOSE, "", "jobs:\n  report: {image: debian, triggers: {manual: true}}\n")], &[]),
-            (&[image("image: haproxy:2.4\n    hibernate: true")], &["warning LR0722 … a newer version may accept it"]),
-            (&[image("image: haproxy:2.4\n    restrat: always")], &["error LR0722 … `restrat`"]),
-            (&[image("image: haproxy:2.4\n    interval: 5s")], &["error LR0722 … `interval`"]),
+            (&[image("image: haproxy:2.4\n    hibernate: true")], &["warning LR0726 … a newer version may accept it"]),
+            (&[image("image: haproxy:2.4\n    restrat: always")], &["error LR0726 … `restrat`"]),
+            (&[image("image: haproxy:2.4\n    interval: 5s")], &["error LR0726 … `interval`"]),
         ],
     );
 }
@@ -55,7 +55,7 @@ fn the_settings_of_patroni_5_are_read_but_not_those_of_labrun_agent() {
         "etcd",
         &[
             (&[(PATRONI, "", "site: east\n"), dynamic("  dcs:\n    synchronous_cross_site: any\n")], &[]),
-            (&[dynamic("  dcs:\n    takeover_after: 2\n")], &["advice … only labrun-agent"]),
+            (&[dynamic("  dcs:\n    takeover_after: 2\n")], &["LR0705 only labrun-agent"]),
         ],
     );
     let project = written("etcd", &[dynamic("  dcs:\n    takeover_aftr: 2\n")]);

@@ -152,8 +152,7 @@ fn may_be_newer(entry: &Entry) -> bool {
     let known = || tables.into_iter().chain(NESTED.map(|(_, keys)| keys)).flat_map(names);
     let has_known_keys = entry.value.entries().iter().any(|inner| known().any(|name| name == inner.key));
     entry.key.chars().all(|c| c.is_ascii_lowercase() || c == '_')
-        && known().all(|name| name != entry.key)
-        && typo(&entry.key, known()).is_none()
+        && known().all(|name| typo(&entry.key, [name]).is_none())
         && entry.value.data != Data::Null
         && !has_known_keys
 }

@@ -41,6 +41,6 @@ pub(super) fn may_be_newer(line: &[Word], rejected: &Word) -> bool {
     let word = rejected.text.as_str();
     let is_spelled_like_one = word.starts_with(|c: char| c.is_ascii_lowercase())
         && word.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_.".contains(c));
-    let known = || TABLES.iter().flat_map(|table| table.split(' ')).chain(SECTIONS);
-    is_place_of_keyword && is_spelled_like_one && known().all(|other| other != word) && typo(word, known()).is_none()
+    let mut known = TABLES.iter().flat_map(|table| table.split(' ')).chain(SECTIONS);
+    is_place_of_keyword && is_spelled_like_one && known.all(|other| typo(word, [other]).is_none())
 }
