@@ -254,7 +254,7 @@ pub async fn grade(
                     && !running.is_empty()
                     && containers.start_class(course, output, options.limit, cancel).await =>
             {
-                Admission::for_shared_servers(options.jobs)
+                Admission::for_shared_servers(options.jobs, running.len())
             }
             _ if course.is_sql_homework() => Admission::for_short_attempts(options.jobs),
             _ => Admission::new(options.jobs),

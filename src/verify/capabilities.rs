@@ -17,7 +17,7 @@ pub async fn check(loaded: &Loaded, backend: &dyn Backend) -> Result<(), VerifyE
     if let Some((fault, why)) = lacking {
         return Err(VerifyError::CannotFault { fault: fault.word(), deployment: name(), why });
     }
-    if !backend.differs_by_node() {
+    if !backend.differs_by_node() || !acts_on_nodes(loaded) {
         return Ok(());
     }
     let view = deployment.observer().look().await;
@@ -30,6 +30,12 @@ pub async fn check(loaded: &Loaded, backend: &dyn Backend) -> Result<(), VerifyE
         }
     }
     Ok(())
+}
+
+fn acts_on_nodes(loaded: &Loaded) -> bool {
+    let checks = loaded.lab.parts.iter().flat_map(|part| &part.checks);
+    let mut steps = checks.flat_map(|check| check.check.steps.iter().chain(&check.check.finally));
+    steps.any(|step| matches!(step.action, StepAction::Fault(_) | StepAction::Exec(_)))
 }
 
 /// What the lab's checks do, and to which node. Nodes that only an earlier step determines are left out.

@@ -61,6 +61,10 @@ pub fn is_shown(library: &Library, check: &str, step: &str) -> bool {
 pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Option<Transcript> {
     let deployment = world.deployment();
     let Placement::Attached(placement) = &deployment.placement else { return members(seen, world).await };
+    // The real psql never gets a student's file.
+    if matches!(seen.source, Source::Sql { .. }) && seen.result::<SqlFileResult>().is_some() {
+        return None;
+    }
     let (NodeControl::Engine(engine), project) = (&placement.control, Project::read(&deployment.plan.project)) else {
         return None;
     };
@@ -77,8 +81,6 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
             let service = project.services.iter().find(|service| service.name == service_of(&client.name, world))?;
             (patronictl(&service.command), "Member")
         }
-        // The real psql never gets a student's file.
-        Source::Sql { .. } if seen.result::<SqlFileResult>().is_some() => return None,
         Source::Sql { statement, via, client: login } if *login == SqlClient::default() && !via.contains(':') => {
             let SqlResult { sqlstate, error, .. } = seen.result()?;
             let is_refused = sqlstate.as_deref() == Some(READ_ONLY) && !has_faults && !statement.contains(';');

@@ -19,6 +19,9 @@ const WINDOW: Duration = Duration::from_secs(3);
 /// For short attempts: how many run on each processor, and the time between two starts.
 const SHORT_PER_PROCESSOR: usize = 3;
 const SHORT_WINDOW: Duration = Duration::from_millis(200);
+/// For a class: the attempts for which another server pays off, and the most servers that one thread of labrun keeps busy.
+const ATTEMPTS_PER_SERVER: usize = 30;
+const MOST_SERVERS: usize = 4;
 /// What must be free for another cluster. It starts with a burst of work, and the others have time limits.
 const IDLE_PERCENT: u64 = 35;
 const MEMORY_MIB: u64 = 2048;
@@ -92,9 +95,14 @@ impl Admission {
         }
     }
 
-    /// For attempts on the servers of a class. Each one at a time needs a server, whose start takes as long as many attempts.
-    pub fn for_shared_servers(jobs: Jobs) -> Admission {
-        Admission::new(if jobs == Jobs::ByLoad { Jobs::Fixed(1) } else { jobs })
+    /// For this many attempts on the servers of a class. Each one at a time needs a server, whose start takes as long as many
+    /// attempts.
+    pub fn for_shared_servers(jobs: Jobs, attempts: usize) -> Admission {
+        if jobs != Jobs::ByLoad {
+            return Admission::new(jobs);
+        }
+        let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
+        Admission::new(Jobs::Fixed((attempts / ATTEMPTS_PER_SERVER).min(processors).min(MOST_SERVERS)))
     }
 
     /// For attempts of a few seconds, in which load can make a result late, but not wrong.
@@ -242,6 +250,14 @@ mod tests {
         static TICKS: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
         let ticks = TICKS.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         Some(Load { idle: ticks * IDLE, total: ticks * 100, available_mib: MIB })
+    }
+
+    #[test]
+    fn only_a_large_class_gets_further_servers() {
+        let processors = std::thread::available_parallelism().unwrap().get();
+        let servers = |jobs, attempts| Admission::for_shared_servers(jobs, attempts).most;
+        assert_eq!([servers(Jobs::ByLoad, 15), servers(Jobs::ByLoad, 60)], [1, processors.min(2)]);
+        assert_eq!(servers(Jobs::Fixed(3), 15), 3);
     }
 
     #[tokio::test(start_paused = true)]

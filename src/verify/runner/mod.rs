@@ -233,18 +233,18 @@ impl ActiveRun<'_> {
         let mut done = done.iter();
         let mut parts: Vec<PartResult> = Vec::new();
         for part in chosen(&loaded.lab, only) {
-            let mut result = unrun_part(part);
             let begun = done.len() > 0;
-            for (slot, check) in result.checks.iter_mut().zip(&mut done) {
-                slot.clone_from(check);
-            }
+            let mut result = unfinished_part(part, done.by_ref().take(part.checks.len()).cloned().collect());
             if begun {
                 result.conclude();
             }
             parts.push(result);
         }
         run.parts = parts;
-        let values = run.question_values(&facts(&self.world.deployment().plan.project));
+        // Only questions need the facts, and reading the project for them is slow.
+        let project =
+            if loaded.lab.file.questions.is_empty() { &[][..] } else { &self.world.deployment().plan.project };
+        let values = run.question_values(&facts(project));
         run.answers = answers::grade(&loaded.lab.file.questions, &loaded.answers, &values);
     }
 
@@ -338,13 +338,14 @@ impl ActiveRun<'_> {
     }
 }
 
-fn unrun_part(part: &Part) -> PartResult {
+fn unfinished_part(part: &Part, mut checks: Vec<CheckResult>) -> PartResult {
+    checks.extend(part.checks[checks.len()..].iter().map(|check| unrun(check, texts::not_reached())));
     PartResult {
         id: part.id.clone(),
         title: part.title.clone(),
         verdict: Verdict::Skipped,
         reason: Some(texts::not_reached()),
-        checks: part.checks.iter().map(|check| unrun(check, texts::not_reached())).collect(),
+        checks,
     }
 }
 

@@ -98,6 +98,10 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
         _ => {}
     }
     match deployment.node(selector) {
+        // A class's server has no other role to change to, and asking for it takes longer than a task.
+        Some(_) if world.homework().is_some_and(|homework| homework.copy().is_some()) => {
+            Ok(Target::without_role(selector.to_owned()))
+        }
         Some(node) if matches!(node.service, Service::Postgres { .. }) => {
             let cluster = deployment.cluster_of(selector);
             Ok(Target::in_cluster(selector.to_owned(), &world.cluster_of(cluster).await))
