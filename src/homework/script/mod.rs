@@ -72,6 +72,10 @@ pub struct Script<'t> {
     /// The lines that had such text.
     pub text_lines: Vec<usize>,
     follows_empty_line: bool,
+    /// Whether a comment was never closed. The file is then written for a dialect whose comments do not nest.
+    has_flat_comments: bool,
+    /// Whether such a comment goes on in the next line.
+    is_in_flat_comment: bool,
     /// The lines after the current one.
     unread: &'t str,
     line: usize,
@@ -131,7 +135,7 @@ impl<'t> Script<'t> {
     /// Begins to read a line. Returns the statement above it, if the line is a text that ends it.
     fn begin_line(&mut self, line: &str) -> Option<Item> {
         let follows_empty_line = std::mem::replace(&mut self.follows_empty_line, line.trim().is_empty());
-        let is_in_code = self.allows_text && self.inside == Inside::Code;
+        let is_in_code = self.allows_text && self.inside == Inside::Code && !self.is_in_flat_comment;
         // An apostrophe in a sentence can have opened a string.
         let is_in_string = self.allows_text && matches!(self.inside, Inside::Quotes { .. });
         if (is_in_code || is_in_string) && prose::is_fence(line) {
@@ -144,7 +148,30 @@ impl<'t> Script<'t> {
         if is_in_code && self.statement.can_end() && prose::is_heading(line, follows_empty_line) {
             return self.send(RowUse::Result);
         }
+        if is_in_code && !self.statement.is_empty() && prose::is_hash_comment(line) {
+            self.note_text();
+            self.sources.pop();
+        }
         None
+    }
+
+    /// Skips the comment with which the `rest` of the line begins, if comments do not nest in this file.
+    fn skip_flat_comment(&mut self, rest: &str) -> bool {
+        if !self.is_in_flat_comment {
+            if !self.allows_text || self.inside != Inside::Code || !rest.starts_with("/*") {
+                return false;
+            }
+            self.has_flat_comments = self.has_flat_comments || !prose::is_closed(&rest[2..], self.unread);
+            if !self.has_flat_comments {
+                return false;
+            }
+            self.statement.push(Token::Space, " ", self.line);
+        }
+
+        let end = rest.find("*/");
+        self.is_in_flat_comment = end.is_none();
+        self.advance(end.map_or(rest.len(), |at| at + 2));
+        true
     }
 
     /// If a statement could begin here, but the `rest` of the line is text, leaves only the SQL in it to be read.
@@ -245,7 +272,8 @@ impl Iterator for Script<'_> {
             let (text, read) = (Arc::clone(&source.text), source.read);
             if read == text.len() {
                 self.sources.pop();
-            } else if !self.skip_text(&text[read..])
+            } else if !self.skip_flat_comment(&text[read..])
+                && !self.skip_text(&text[read..])
                 && let Some(item) = self.read_token(&text[read..])
             {
                 return Some(item);

@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::tokens::Inside;
 use crate::error_causes::is_invisible;
 
 /// The words with which a statement of PostgreSQL can begin.
@@ -23,10 +24,13 @@ static SENTENCE: Pattern = LazyLock::new(|| {
     Regex::new(r"^Show \S+ [^;]+$|^[A-Z][a-z]+ (?:[^;'*=]*[.?:]\s*$|[^;'*=]*[a-z]{2}'[a-z]?(?: [^;']*)?\s*$)").ok()
 });
 /// No valid statement goes on with such a line.
-static NUMBER: Pattern = LazyLock::new(|| Regex::new(r"^\s*[0-9]+[a-z]?\)").ok());
+static NUMBER: Pattern =
+    LazyLock::new(|| Regex::new(r"(?i)^\s*(?:[0-9]+[a-z]?\)|(?:answer|ans|result|output|ответ)\s*:(?:[^:=]|$))").ok());
+/// A comment of MySQL. PostgreSQL's operator `#` is not followed by two words.
+static HASH_COMMENT: Pattern = LazyLock::new(|| Regex::new(r"^\s*#+\s*[^\s>#-]+ +[^\s<=>,)]").ok());
 /// After an empty line, these do not continue a statement either.
 static HEADING: Pattern = LazyLock::new(|| {
-    Regex::new(r"(?i)^\s*(?:#+ |\*\*|[0-9]+\.(?:\s|$)|(?:task|question|exercise|query|задание|задача|вопрос|запрос|№)\s+[0-9]+(?:[.):]|\s*$))").ok()
+    Regex::new(r"(?i)^\s*(?:#+[ 0-9a-z]|\*\*|[0-9]+\.(?:\s|$)|(?:task|question|exercise|query|задание|задача|вопрос|запрос|№)\s+[0-9]+(?:[.):]|\s*$))").ok()
 });
 /// psql's prompt for the second line of a statement.
 static PROMPT: Pattern = LazyLock::new(|| Regex::new(r"^\w+[-(]# ").ok());
@@ -90,6 +94,22 @@ pub(super) fn is_heading(line: &str, follows_empty_line: bool) -> bool {
     matches(&NUMBER, line) || (follows_empty_line && matches(&HEADING, line))
 }
 
+pub(super) fn is_hash_comment(line: &str) -> bool {
+    matches(&HASH_COMMENT, line)
+}
+
+/// Whether a comment that has just been opened ends in the `rest` of its line, or `below` it.
+pub(super) fn is_closed(rest: &str, below: &str) -> bool {
+    let mut inside = Inside::Comment { depth: 1 };
+    for text in [rest, below] {
+        inside.token(text, false);
+        if inside == Inside::Code {
+            return true;
+        }
+    }
+    false
+}
+
 pub(super) fn without_prompt(line: &str) -> &str {
     let prompt = PROMPT.as_ref().and_then(|pattern| pattern.find(line));
     &line[prompt.map_or(0, |prompt| prompt.end())..]
@@ -126,6 +146,8 @@ mod tests {
             "# Homework\nSelect each reader's a\n```sql\nSELECT a FROM t\n```\nShow the rest.\n- `SELECT b FROM t`\n",
             "db=# SELECT a\ndb-# FROM t;\n a\n---\n 5\n(1 row)\n\ndb=# SELECT b FROM t;",
             "1. /* not this:\nSELECT c FROM t; */\nSELECT a FROM t;\n```SELECT b FROM t```",
+            "/* 1. all\n/* of a */\nSELECT a FROM t;\n/* 2. */ SELECT b /* or\nc */ FROM t",
+            "SELECT a\n# the only table\nFROM t\nAnswer: 5\nSELECT b FROM t\n\n#3",
         ] {
             assert_eq!(read(file).0, ["SELECT a FROM t", "SELECT b FROM t"], "{file}");
         }
