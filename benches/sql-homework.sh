@@ -30,7 +30,7 @@ write_class() {
                 condition="NOT $condition"
                 points=$((points + 1))
             fi
-            echo "SELECT $task, city AS city$student FROM orders WHERE $condition;" >>"$1/all/s$student/solution.sql"
+            printf '%s\n' "-- Task $task" "SELECT $task, city AS city$student FROM orders WHERE $condition;" >>"$1/all/s$student/solution.sql"
         done
         echo "s$student,$points" >>"$1/deserved"
     done
@@ -40,6 +40,7 @@ write_class() {
 # usage: grade STUDENTS TASKS
 grade() {
     class=$work/$1x$2
+    rm -rf "$class"
     mkdir -p "$class"
     write_class "$class" "$1" "$2"
     start=$(now)
@@ -66,8 +67,8 @@ on_one_server() {
 grade "$students" 5
 on_one_server
 
-grade 3 5
+grade 10 5
 most_time=$((12 * time))
 most_disk=$((12 * disk))
-grade 3 50
+grade 10 50
 [ "$time" -le "$most_time" ] && [ "$disk" -le "$most_disk" ]
