@@ -62,6 +62,7 @@ set LABRUN_HOST_MAY_BUILD=no
 
 :plan
 docker ps --all --filter "label=org.labrun.launcher" --format "container {{.Names}} {{.State}} {{.Labels}}" >"%labrun_temp%\input"
+for /d %%F in ("%USERPROFILE%\..\*") do >>"%labrun_temp%\input" echo home %%F
 set >>"%labrun_temp%\input"
 <"%labrun_temp%\input" >"%labrun_temp%\plan.cmd" docker run --rm --interactive --network none --security-opt label=disable --pull never --entrypoint labrun-launcher --volume "%LABRUN_HOST_FOLDER%:/view/folder:ro" --volume "%labrun_sources%:/sources:ro" "%LABRUN_HOST_IMAGE%" plan %*
 set labrun_status=%errorlevel%

@@ -67,6 +67,36 @@ params:
       ru: "лишние или пропущенные строки с NULL: разрешено (`allowed`) или запрещено (`forbidden`)"
       en: "rows with NULL that are added or left out: `allowed` or `forbidden`"
     default: ""
+  missing_columns:
+    about:
+      ru: "не хватает части столбцов образца: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "some of the model's columns are missing: `allowed` or `forbidden`"
+    default: ""
+  other_columns:
+    about:
+      ru: "другие столбцы вместо части столбцов образца, например номер вместо названия: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "other columns in place of some of the model's, such as an id for a name: `allowed` or `forbidden`"
+    default: ""
+  several_queries:
+    about:
+      ru: "столбцы образца разнесены по нескольким запросам: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "the model's columns are spread over several queries: `allowed` or `forbidden`"
+    default: ""
+  fewer_rows:
+    about:
+      ru: "только первые из отсортированных строк образца: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "only the first of the model's sorted rows: `allowed` or `forbidden`"
+    default: ""
+  duplicates:
+    about:
+      ru: "строки повторяются чаще или реже, чем в образце: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "rows that are repeated more or less often than in the model: `allowed` or `forbidden`"
+    default: ""
+  other_results:
+    about:
+      ru: "другой результат запроса, в котором labrun не нашёл ошибки: решает преподаватель (`open`) или это ошибка (`forbidden`)"
+      en: "another result, of a query in which labrun finds no mistake: `open` for the instructor, or `forbidden`"
+    default: ""
   other_data:
     about:
       ru: "расхождение с образцом на других данных: показать преподавателю (`review`), считать ошибкой (`count`) или не искать (`skip`)"
@@ -118,5 +148,11 @@ steps:
         further_rows: "{{ params.further_rows }}"
         rows_for_count: "{{ params.rows_for_count }}"
         null_rows: "{{ params.null_rows }}"
+        missing_columns: "{{ params.missing_columns }}"
+        other_columns: "{{ params.other_columns }}"
+        several_queries: "{{ params.several_queries }}"
+        fewer_rows: "{{ params.fewer_rows }}"
+        duplicates: "{{ params.duplicates }}"
+        other_results: "{{ params.other_results }}"
         other_data: "{{ params.other_data }}"
     within: 3m

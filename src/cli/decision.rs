@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use labrun_deploy::{Options, WrittenOptions, state};
+use labrun_lab::{Text, text};
 use labrun_operation::launched;
 use serde::{Deserialize, Serialize};
 
@@ -27,23 +28,45 @@ pub struct Decision {
     pub beside: Option<String>,
     /// Whether the command takes other ports if the lab's are in use.
     pub may_move_ports: bool,
+    /// The people because of whom the ports are not published.
+    pub is_closed_to: Vec<String>,
 }
 
 impl Decision {
     /// The decision for the deployment `name` in `output`. `deploy` itself reports a state file that cannot be read.
-    pub fn new(intent: Intent, written: WrittenOptions, name: &str, output: &Path) -> Decision {
+    /// `people` are those who could connect to its published ports, if the user is not alone.
+    pub fn new(intent: Intent, mut written: WrittenOptions, name: &str, output: &Path, people: &[String]) -> Decision {
         let names = state::names(output);
         let exists = names.iter().any(|other| other == name);
         if exists && intent == Intent::Series {
             // A series removes its deployments, so it takes another name. Its ports would collide.
             let options = WrittenOptions { publish: Some(false), ..written }.completed(None);
             let beside = Some(name.to_owned());
-            return Decision { name: series_name(name, &names), options, beside, may_move_ports: false };
+            let name = series_name(name, &names);
+            return Decision { name, options, beside, may_move_ports: false, is_closed_to: Vec::new() };
+        }
+
+        let mut is_closed_to = Vec::new();
+        if !people.is_empty() && !exists && written.publish.is_none() && written.publish_on.is_none() {
+            written.publish = Some(false);
+            is_closed_to = people.to_vec();
         }
 
         let deployed = state::dir_of(output, name).and_then(|dir| state::stored(&dir)).ok().flatten();
         let may_move_ports = intent != Intent::Deploy && !exists && written.port_offset.is_none();
-        Decision { name: name.to_owned(), options: written.completed(deployed.as_ref()), beside: None, may_move_ports }
+        let options = written.completed(deployed.as_ref());
+        Decision { name: name.to_owned(), options, beside: None, may_move_ports, is_closed_to }
+    }
+
+    /// Why the ports are not published, unless the user has asked for that.
+    pub fn note_about_ports(&self) -> Option<Text> {
+        let people = (!self.is_closed_to.is_empty()).then(|| self.is_closed_to.join(", "))?;
+        Some(text!(
+            "примечание: порты не опубликованы, потому что у компьютера несколько пользователей ({people}) и к ним мог бы подключиться любой; \
+             работайте через `labrun sql` и `labrun exec` или, если доверяете всем, добавьте --publish",
+            "note: the ports are not published, because this computer has several users ({people}) and any of them could connect; \
+             use `labrun sql` and `labrun exec`, or add --publish if you trust them all"
+        ))
     }
 
     /// The value for [`launched::DECISION`].

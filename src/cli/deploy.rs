@@ -6,10 +6,12 @@ use std::path::Path;
 use super::decision::{Decision, Intent};
 use super::progress::ProgressDisplay;
 use super::{CliError, Globals, edit, exit, lab_here, output, pause, replication, services};
+use labrun_deploy::backends::local::neighbours;
 use labrun_deploy::{
     BackendKind, DeployError, Deployed, DeployedNode, Deployment, Existing, Phase, Placement, Request, WrittenOptions,
     port_owner, state,
 };
+use labrun_lab::model::NetworkKind;
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::{launched, stop};
 use labrun_record::texts;
@@ -35,7 +37,7 @@ pub struct Args {
     /// Do not publish any ports.
     #[arg(long)]
     pub no_publish: bool,
-    /// Publish the ports of a deployment that was started with --no-publish.
+    /// Publish the ports after --no-publish, or on a computer whose other users could connect to them.
     #[arg(long, conflicts_with = "no_publish")]
     pub publish: bool,
     /// Publish ports on this address of the Docker host. A remote Docker host needs it: 0.0.0.0, or one of the host's
@@ -109,23 +111,35 @@ impl Args {
     /// Loads the lab, shows its warnings, and decides where it goes.
     pub fn decide(&self, globals: &Globals, intent: Intent) -> Result<(Loaded, Decision), CliError> {
         let loaded = labrun_lab::load(lab_here::named_or_default(self.lab.as_deref()))?;
-        let decision =
-            Decision::of_launcher().unwrap_or_else(|| self.decision(intent, globals, &loaded, &globals.output));
+        let decision = Decision::of_launcher().unwrap_or_else(|| {
+            self.decision(intent, globals, &loaded, &globals.output, &neighbours::people_of_windows())
+        });
         labrun_deploy::consent::check_lab(self.lab.as_deref(), &loaded, decision.options.backend)?;
         if !is_rehearsal() {
             output::warnings(&loaded);
+            if let Some(note) = decision.note_about_ports() {
+                output::message!("{note}");
+            }
         }
         Ok((loaded, decision))
     }
 
-    /// `output` is where this process can read the output folder.
-    pub fn decision(&self, intent: Intent, globals: &Globals, loaded: &Loaded, output: &Path) -> Decision {
+    /// `output` is where this process can read the output folder. `people` could connect to published ports.
+    pub fn decision(
+        &self,
+        intent: Intent,
+        globals: &Globals,
+        loaded: &Loaded,
+        output: &Path,
+        people: &[String],
+    ) -> Decision {
         let name = globals.name.as_deref().unwrap_or(&loaded.lab.file.name);
         let mut written = self.written_options();
         if loaded.lab.file.topology.compose.is_some() {
             written.backend.get_or_insert(BackendKind::Docker);
         }
-        Decision::new(intent, written, name, output)
+        let admits_all = loaded.lab.file.topology.network == NetworkKind::Shared;
+        Decision::new(intent, written, name, output, if admits_all { &[] } else { people })
     }
 
     /// The result of the command, if the launcher only asks whether it refuses the lab.

@@ -21,7 +21,7 @@ use labrun_deploy::Deployment;
 use labrun_lab::model::{FaultKind, Lang};
 use labrun_lab::{locale, localized};
 use labrun_live::page::Choice;
-use labrun_live::server::guard::Token;
+use labrun_live::server::guard::{Readers, Token};
 use labrun_live::server::{Act, Asked};
 use labrun_live::{Settings, Writing};
 use labrun_operation::{launched, stop};
@@ -44,8 +44,10 @@ pub async fn run(globals: &Globals, address: SocketAddr) -> Result<u8, CliError>
         listener.map_err(failed(localized!("открыть порт {address} для страницы", "open {address} for the page")))?;
     let address = listener.local_addr().map_err(failed(localized!("узнать порт", "find the port")))?;
     let address = published.map_or(address, |page| page.outside);
-    let token = Token::random().map_err(failed(localized!("создать токен", "create a token")))?;
-    let settings = settings(&deployment, token.clone()).await?;
+    let new_token = || Token::random().map_err(failed(localized!("создать токен", "create a token")));
+    let readers = if address.ip().is_loopback() { Readers::Knowing(new_token()?) } else { Readers::All };
+    let settings = settings(&deployment, readers, new_token()?).await?;
+    let url = own_url(address, &settings.readers, &settings.token);
     let (sender, mut asked) = mpsc::channel(16);
     let stop = stop::requested();
     tokio::pin!(stop);
@@ -53,8 +55,8 @@ pub async fn run(globals: &Globals, address: SocketAddr) -> Result<u8, CliError>
     if (&mut stop).now_or_never().is_some() {
         return Ok(exit::OK);
     }
-    let link = Link::new(&deployment.dir, &own_url(address, &token));
-    tell(globals, address, &token)?;
+    let link = Link::new(&deployment.dir, &url);
+    tell(globals, address, &url)?;
     link.open();
     let (writing, wanted) = Writing::new();
     let mut serving = tokio::spawn(labrun_live::run(listener, deployment, settings, sender, wanted));
@@ -80,7 +82,7 @@ pub async fn run(globals: &Globals, address: SocketAddr) -> Result<u8, CliError>
 }
 
 /// Reads the lab and finds out what the deployment supports.
-async fn settings(deployment: &Deployment, token: Token) -> Result<Settings, CliError> {
+async fn settings(deployment: &Deployment, readers: Readers, token: Token) -> Result<Settings, CliError> {
     let loaded = deployment.load_lab()?;
     let backend = deployment.backend();
     let mut run = empty_run(&loaded, deployment, "", jiff::Timestamp::now());
@@ -94,7 +96,7 @@ async fn settings(deployment: &Deployment, token: Token) -> Result<Settings, Cli
         nodes: deployment.nodes.iter().map(|node| node.name.clone()).collect(),
         has_leader: deployment.has_postgres(),
     };
-    Ok(Settings { lab: run, choice, lang: locale::lang(), token })
+    Ok(Settings { lab: run, choice, lang: locale::lang(), readers, token })
 }
 
 /// Does what a button means. The answer is in the language of its page.
@@ -163,22 +165,21 @@ fn after_step(globals: &Globals, outcome: &Outcome, lang: Lang) -> String {
 }
 
 /// The address of the page with the token. The fragment is never sent, so the token appears in no log.
-fn own_url(address: SocketAddr, token: &Token) -> String {
+fn own_url(address: SocketAddr, readers: &Readers, token: &Token) -> String {
     let own = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => SocketAddr::from((Ipv4Addr::LOCALHOST, address.port())),
         IpAddr::V6(ip) if ip.is_unspecified() => SocketAddr::from((Ipv4Addr::LOCALHOST, address.port())),
         _ => address,
     };
-    format!("http://{own}/#token={}", token.secret())
+    format!("http://{own}{}#token={}", readers.front_page(), token.secret())
 }
 
 /// Prints the address of the page.
-fn tell(globals: &Globals, address: SocketAddr, token: &Token) -> Result<(), CliError> {
-    let url = own_url(address, token);
+fn tell(globals: &Globals, address: SocketAddr, url: &str) -> Result<(), CliError> {
     if globals.json {
         return output::line(&json!({"url": url, "address": address}).to_string());
     }
-    output::line(&url)?;
+    output::line(url)?;
     let read_only = match address.ip() {
         ip if ip.is_loopback() => String::new(),
         ip if ip.is_unspecified() => {
@@ -246,7 +247,7 @@ mod tests {
     fn the_address_for_the_browser_is_in_a_private_file_that_is_removed() {
         let dir = tempfile::tempdir().unwrap();
         let token = Token::random().unwrap();
-        let url = own_url(([0, 0, 0, 0], 8080).into(), &token);
+        let url = own_url(([0, 0, 0, 0], 8080).into(), &Readers::All, &token);
         assert_eq!(url, format!("http://127.0.0.1:8080/#token={}", token.secret()));
         let link = Link::new(dir.path(), &url);
         let path = dir.path().join(LINK);

@@ -50,4 +50,4 @@ pub use state::location::{self, Location};
 pub use state::lock::{self, Lock};
 
 pub use labrun_operation::progress::Progress;
-pub use labrun_supervise::{Gate, own_users};
+pub use labrun_supervise::Gate;

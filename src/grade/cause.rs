@@ -51,7 +51,7 @@ pub struct Cause {
     /// What sets it apart from other causes with this title. Results of earlier versions do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<Detail>,
-    /// The kind of difference, if a query has the model's rows and waits for the instructor.
+    /// The kind of difference, if a query waits for the instructor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub difference: Option<Difference>,
 }

@@ -276,7 +276,7 @@ impl CheckMark {
         self.cause.iter().chain(&self.further_causes)
     }
 
-    /// Whether its query has the model's rows, with a difference about which the instructor decides.
+    /// Whether its query has a difference from the model about which the instructor decides.
     pub fn has_open_difference(&self) -> bool {
         self.causes().any(|cause| cause.difference.is_some())
     }

@@ -190,6 +190,13 @@ impl Answers {
     pub(crate) fn preparation(&self, answer: &Answer) -> Vec<&str> {
         needed_by(&answer.query.text, &self.changes[..answer.earlier_changes])
     }
+
+    /// A query with those statements, because its conditions can be in a view.
+    pub(crate) fn whole_text(&self, answer: &Answer) -> String {
+        let mut statements = self.preparation(answer);
+        statements.push(&answer.query.text);
+        statements.join(";\n")
+    }
 }
 
 #[cfg(test)]

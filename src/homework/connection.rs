@@ -20,6 +20,11 @@ pub trait Connection: Send + Sync {
 pub trait Connect: Send + Sync {
     /// A new session in this database.
     async fn open(&self, database: &str) -> Result<Box<dyn Connection + '_>, SqlError>;
+
+    /// Waits this long, or until the step ends.
+    async fn wait(&self, time: Duration) {
+        tokio::time::sleep(time).await;
+    }
 }
 
 /// A text as a constant, whatever `standard_conforming_strings` is.

@@ -8,6 +8,9 @@ const OPERATORS: [&str; 8] = ["!~*", "<=", ">=", "<>", "!=", "!~", "~*", "::"];
 const READS: [&str; 6] = ["select", "with", "table", "values", "show", "set"];
 /// The words with which such a statement changes data nevertheless.
 const WRITES: [&str; 7] = ["insert", "update", "delete", "merge", "into", "nextval", "setval"];
+/// The functions that have another value each time.
+const CHANGING: [&str; 7] =
+    ["now", "current_timestamp", "localtimestamp", "current_time", "localtime", "clock_timestamp", "random"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Class {
@@ -115,6 +118,16 @@ pub(crate) fn plain(query: &str) -> String {
         text.push(' ');
     }
     text
+}
+
+/// Whether a query returns the same rows a few minutes later, as far as its words show.
+pub(crate) fn is_repeatable(query: &str) -> bool {
+    !has_any(&lexemes(query), &CHANGING)
+}
+
+/// Whether a query has one of these keywords or signs.
+pub(crate) fn has_any(all: &[Lexeme], choices: &[&str]) -> bool {
+    all.iter().any(|lexeme| lexeme.is(choices))
 }
 
 /// Whether all statements only read, as far as their words show. What a function does is not visible there.

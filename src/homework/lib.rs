@@ -16,12 +16,14 @@ mod lexemes;
 pub mod nearest;
 mod ordering;
 pub mod other_data;
+pub mod outputs;
 pub mod parts;
 pub mod rows;
 pub mod script;
 pub mod semicolons;
 pub mod server;
 pub mod task;
+pub mod unread;
 
 pub use self::connection::{Connect, Connection};
 pub use self::lexemes::is_query;

@@ -7,7 +7,7 @@ use labrun_lab::results::{Difference, Query};
 use labrun_lab::{Text, text};
 
 use crate::answers::Answer;
-use crate::compare::{Fit, Tolerance, compare, explain};
+use crate::compare::{Fit, LOOSE, Tolerance, compare, explain};
 
 /// A query that has failed has no values, so its words count in their place, and for at least this share of the model's.
 const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
@@ -23,6 +23,11 @@ fn words(text: &str) -> HashSet<String> {
 fn overlap<T: Eq + Hash>(one: &HashSet<T>, other: &HashSet<T>) -> f64 {
     let common = one.intersection(other).count();
     common as f64 / (one.len() + other.len() - common).max(1) as f64
+}
+
+/// From 0 for queries without a common word to 1 for those with the same words.
+pub(crate) fn common_words(one: &str, other: &str) -> f64 {
+    overlap(&words(one), &words(other))
 }
 
 /// The words of the models of all tasks of a file.
@@ -47,12 +52,13 @@ impl Models {
 
 /// More for a query that is more like the model, in its words and in its result.
 pub(crate) fn likeness(answer: &Answer, fit: &Fit, model: &Answer) -> f64 {
-    let of_text = overlap(&words(&answer.query.text), &words(&model.query.text));
+    let of_text = common_words(&answer.query.text, &model.query.text);
     let of_result = match fit {
         _ if answer.query.error.is_some() => of_text.max(LIKENESS_WITHOUT_VALUES),
+        Fit::Rows(_) if fit.is_loose() => 1.0,
         Fit::Rows(_) => 100.0,
         Fit::Wrong(Difference::Values) => overlap(answer.values(), model.values()),
-        Fit::Wrong(Difference::ExtraColumns | Difference::MissingColumns) => 1.0,
+        Fit::Wrong(form) if *form == Difference::ExtraColumns || LOOSE.contains(form) => 1.0,
         Fit::Wrong(_) => 3.0,
     };
     of_result + 2.0 * of_text
@@ -82,6 +88,8 @@ pub fn among(queries: Vec<Query>, model: &Query) -> Option<Nearest> {
     let mut best: Option<(f64, Answer, Fit)> = None;
     for answer in queries.into_iter().map(Answer::of) {
         let fit = match compare(&answer.query, model, &Tolerance::default()) {
+            Fit::Rows(forms) if forms == [Difference::MissingColumns] => Fit::Wrong(Difference::MissingColumns),
+            loose if loose.is_loose() => Fit::Wrong(Difference::Values),
             Fit::Rows(forms) => forms.first().map_or(Fit::EXACT, |form| Fit::Wrong(*form)),
             wrong => wrong,
         };

@@ -187,6 +187,11 @@ impl Alternatives {
         others.fold(fit, |best, other| if other.distance() < best.distance() { other } else { best })
     }
 
+    /// Whether any rows tie in the model's `ORDER BY`.
+    pub fn have_ties(&self) -> bool {
+        self.ties.as_ref().is_some_and(Ties::exist)
+    }
+
     /// Whether a tie that the model leaves open decides which rows it has.
     pub fn depend_on_tie(&self, model: &Query) -> bool {
         let mut others = self.of_choices.iter().chain(&self.with_ranks);

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
+use labrun_deploy::backends::local::neighbours;
 use labrun_lab::text;
 use labrun_operation::launched::{Launched, Terminals, WINDOWS_DRIVES};
 use serde::{Deserialize, Serialize};
@@ -86,31 +87,41 @@ pub struct Computer {
     pub user: Option<User>,
     /// Whether the current folder belongs to the user.
     pub owns_folder: bool,
+    /// Two of the people who use the computer; nobody if the user is alone.
+    pub people: Vec<String>,
     values: BTreeMap<String, String>,
 }
 
 /// The script's environment.
 #[derive(Debug, Default)]
-pub struct Environment(BTreeMap<String, String>);
+pub struct Environment {
+    variables: BTreeMap<String, String>,
+    /// The user's home folder and those beside it.
+    homes: Vec<String>,
+}
 
 impl Environment {
-    /// Reads the output of `env`, or of `set` in cmd.
+    /// Reads the output of `env`, or of `set` in cmd, and the script's lines `home PATH`.
     pub fn parse(text: &str) -> Environment {
         let is_name = |name: &str| !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         let pairs = text.lines().filter_map(|line| line.split_once('='));
         let variables = pairs.filter(|(name, value)| is_name(name) && !value.is_empty());
-        Environment(variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+        Environment {
+            variables: variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            homes: text.lines().filter_map(|line| line.strip_prefix("home ")).map(str::to_owned).collect(),
+        }
     }
 
     /// The value of a variable. Windows ignores the case of names.
     pub fn get(&self, name: &str) -> Option<&str> {
-        let in_any_case = || self.0.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value);
-        self.0.get(name).or_else(in_any_case).map(String::as_str)
+        let in_any_case =
+            || self.variables.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value);
+        self.variables.get(name).or_else(in_any_case).map(String::as_str)
     }
 
     /// The names of all variables.
     pub fn names(&self) -> BTreeSet<String> {
-        self.0.keys().cloned().collect()
+        self.variables.keys().cloned().collect()
     }
 }
 
@@ -138,6 +149,7 @@ impl Computer {
             terminals,
             user: parse_user(host("USER")),
             owns_folder: system.is_windows() || host("OWNS_FOLDER") == "yes",
+            people: neighbours::several_people(&environment.homes),
             values: values.collect(),
         };
 

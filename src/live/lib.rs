@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch as updates};
 
 use self::page::{Choice, Page};
-use self::server::guard::Token;
+use self::server::guard::{Readers, Token};
 use self::server::{Asked, Server, Shown, serve};
 use self::story::Story;
 use self::watch::Watch;
@@ -37,6 +37,8 @@ pub struct Settings {
     pub choice: Choice,
     /// The language of those who do not select one.
     pub lang: Lang,
+    /// Who may read the page.
+    pub readers: Readers,
     /// Allows changes.
     pub token: Token,
 }
@@ -76,13 +78,13 @@ pub async fn run(
     asked: mpsc::Sender<Asked>,
     mut wanted: mpsc::Receiver<Wanted>,
 ) -> Result<(), ReportError> {
-    let Settings { lab, choice, lang, token } = settings;
+    let Settings { lab, choice, lang, readers, token } = settings;
     let mut watch = Watch::start(deployment, lab);
     let first = watch.look().await;
     let [ru, en] = [Lang::Ru, Lang::En].map(|lang| Page::new(lang, first, choice.clone()));
     let pages = Arc::new([ru?, en?]);
     let (sender, shown) = updates::channel(Arc::new(shown(&pages, first)));
-    let server = Server { pages: Arc::clone(&pages), lang, shown, token, asked };
+    let server = Server { pages: Arc::clone(&pages), lang, shown, readers, token, asked };
     tokio::select! {
         () = serve(listener, server) => {}
         () = update(&mut watch, &pages, &sender, &mut wanted) => {}

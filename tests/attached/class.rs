@@ -10,7 +10,8 @@ use super::project::Project;
 use super::review::{Marks, hand_in};
 use super::services::write;
 
-pub const TESTS: [super::Test; 4] = [
+pub const TESTS: [super::Test; 5] = [
+    ("class::a_trial_leaves_nothing_in_the_shared_session", a_trial_leaves_nothing_in_the_shared_session),
     ("class::one_decision_settles_a_form_for_all_tasks", one_decision_settles_a_form_for_all_tasks),
     ("class::nothing_that_a_student_does_reaches_the_next", nothing_that_a_student_does_reaches_the_next),
     ("class::each_statement_of_each_file_costs_only_its_task", each_statement_of_each_file_costs_only_its_task),
@@ -33,6 +34,11 @@ const TOWNS: &str = "SELECT town, avg(pages) FROM readers GROUP BY town";
 
 /// A lab with one task for each model.
 fn lab(models: &[&str]) -> (Project, PathBuf) {
+    lab_with(SCHEMA, models, "")
+}
+
+/// The same on these tables, and with a further line in lab.yaml.
+pub(super) fn lab_with(schema: &str, models: &[&str], line: &str) -> (Project, PathBuf) {
     let (project, root) = with_lab("sql");
     let mut checks: Vec<Value> = Vec::new();
     for (number, model) in (1..).zip(models) {
@@ -40,11 +46,11 @@ fn lab(models: &[&str]) -> (Project, PathBuf) {
     }
     let lab = format!(
         "lab: labrun/v1\nname: lab\ntitle: Readers\nsubmission: {{files: [solution.sql], project: project}}\n\
-         topology: {{defaults: {{postgres: {{agent: none}}}}, nodes: {{db: {{kind: postgres}}}}}}\nparts: {}\n",
+         topology: {{defaults: {{postgres: {{agent: none}}}}, nodes: {{db: {{kind: postgres}}}}}}\nparts: {}\n{line}\n",
         json!([{"id": "tasks", "title": "Tasks", "checks": checks}])
     );
     write(&root.join("lab"), &[("lab.yaml", &lab)]);
-    write(&root.join("lab/project"), &[("schema.sql", SCHEMA)]);
+    write(&root.join("lab/project"), &[("schema.sql", schema)]);
     (project, root)
 }
 
@@ -99,6 +105,28 @@ fn nothing_that_a_student_does_reaches_the_next() {
 
     Marks::grade(&project, &root)
         .are(json!({"a-view": 1, "b-same-view": 0, "c-renames": 1, "d-deletes": 1, "e-sets": 1, "f-plain": 1}));
+}
+
+/// On other data, the first query tries to leave traces, and the second one fails if it finds any.
+fn a_trial_leaves_nothing_in_the_shared_session() {
+    let (project, root) = lab(&[NAMES]);
+    let with_function = |body: &str| {
+        format!(
+            "CREATE FUNCTION own() RETURNS boolean LANGUAGE plpgsql AS $$BEGIN {body} RETURN true; END$$;\n{NAMES} AND own();"
+        )
+    };
+    let leaves = "IF session_user <> current_user THEN \
+                    IF to_regclass('pg_temp.trace') IS NULL THEN \
+                      CREATE TEMP TABLE trace (); PERFORM set_config('search_path', 'public, \"left\"', false); \
+                    END IF; \
+                    PERFORM pg_advisory_lock(7); \
+                  END IF;";
+    let finds = "ASSERT NOT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory'); \
+                 ASSERT to_regclass('pg_temp.trace') IS NULL AND current_setting('search_path') NOT LIKE '%left%'; \
+                 ASSERT current_user = 'student';";
+    hand_in(&root, &[("a-leaves", with_function(leaves)), ("b-finds", with_function(finds))]);
+
+    Marks::grade(&project, &root).are(json!({"a-leaves": 1, "b-finds": 1}));
 }
 
 fn each_statement_of_each_file_costs_only_its_task() {

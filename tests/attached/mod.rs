@@ -13,6 +13,7 @@ mod graded;
 mod homework;
 mod json;
 mod live;
+mod marks;
 mod messages;
 mod mistakes;
 mod outcomes;
@@ -191,6 +192,7 @@ pub fn trials() -> Vec<Trial> {
     trials.extend(crate::trials("attached", project::missing(), LIVE));
     trials.extend(crate::trials("attached", project::missing(), outcomes::TESTS));
     trials.extend(crate::trials("attached", project::missing(), class::TESTS));
+    trials.extend(crate::trials("attached", project::missing(), marks::TESTS));
     trials.extend(crate::trials("attached", project::missing(), shield::TESTS));
     trials.extend(crate::trials("attached", project::missing(), confined::TESTS));
     trials.extend(assignments::trials());

@@ -85,7 +85,7 @@ pub fn each_task_finds_its_query() {
         ],
     );
     let marks = Marks::grade(&project, &root);
-    marks.are(json!({"pasted": 4, "repeats": 3, "typo": 3, "unnumbered": null, "unpaid": 2, "unsorted": 2}));
+    marks.are(json!({"pasted": 4, "repeats": null, "typo": 3, "unnumbered": null, "unpaid": 2, "unsorted": 2}));
     marks.file_has("pasted/feedback.html", &["lacks a semicolon before these lines: 6, 7, 8"]);
     marks.file_has(
         "points.csv",

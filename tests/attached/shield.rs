@@ -5,13 +5,16 @@ use std::net::{TcpListener, UdpSocket};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
+use labrun_deploy::shield::{Allowed, Filters};
+use labrun_engine::{Address, Engine};
 use serde_json::{Value, json};
 
 use crate::attached::project::{CommandResult, Project, docker, with_base_images};
 use crate::attached::services::write;
 
-pub const TESTS: [super::Test; 2] = [
+pub const TESTS: [super::Test; 3] = [
     ("homework::a_submission_cannot_reach_the_machines_services", a_submission_cannot_reach_the_machines_services),
+    ("homework::behind_a_forwarding_engine_a_build_reaches_only_the_public_web", only_the_public_web),
     ("homework::other_users_cannot_reach_the_copy_of_a_project", other_users_cannot_reach_the_copy_of_a_project),
 ];
 
@@ -92,6 +95,65 @@ fn a_submission_cannot_reach_the_machines_services() {
         let result: Value = serde_json::from_slice(&fs::read(root.join("marks/anna/result.json")).unwrap()).unwrap();
         assert_eq!(result["points"]["reached"], json!(1), "{result:#}");
         assert_eq!(services.were_visited(), [false; 2], "{starter:?}");
+    }
+}
+
+fn only_the_public_web() {
+    with_base_images();
+    // These addresses are reserved for examples, and count as public.
+    assert_eq!(ports_behind_filter("203.0.113"), ["443", PROXY]);
+    assert_eq!(ports_behind_filter("100.64.113"), [PROXY]);
+}
+
+const PROXY: &str = "3128";
+
+/// The ports that a container reaches on its own bridge, whose packets pass the filter like those that the machine forwards.
+fn ports_behind_filter(start_of_addresses: &str) -> Vec<String> {
+    const PORTS: [&str; 3] = ["443", PROXY, "5999"];
+    let name = format!("labrun-test-web-{}", std::process::id());
+    let first = std::process::id() % 30 * 8;
+    let (subnet, server) = (format!("{start_of_addresses}.{first}/29"), format!("{start_of_addresses}.{}", first + 1));
+    let id = docker(&["network", "create", "--subnet", &subnet, "--gateway", &server, &name]).concat();
+    let _removed = Removed(name.clone());
+
+    let listen =
+        format!("@all = map {{ IO::Socket::INET->new(LocalAddr => qq({server}:$_), Listen => 9) }} @ARGV; sleep");
+    let start = [
+        "run",
+        "--detach",
+        "--name",
+        &name,
+        "--network",
+        "host",
+        "debian:12-slim",
+        "perl",
+        "-MIO::Socket::INET",
+        "-e",
+        &listen,
+    ];
+    docker(&[&start[..], &PORTS].concat());
+    let visit = format!("for port; do if timeout 2 bash -c \"</dev/tcp/{server}/$port\"; then echo $port; fi; done");
+    let visit = ["run", "--rm", "--network", &name, "debian:12-slim", "bash", "-c", &visit, "visit"];
+    let reached = || docker(&[&visit[..], &PORTS].concat());
+    crate::support::until("a container reaches all ports without the filter", || reached() == PORTS);
+
+    let allowed = Allowed::PublicWeb { proxies: vec![format!("{server}:{PROXY}").parse().unwrap()] };
+    let filters = Filters::new(format!("{name}:latest"));
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let engine = Engine::connect(&Address::from_env().unwrap()).await.unwrap();
+        filters.add(&engine, &[id], allowed, Default::default()).await.unwrap();
+    });
+    reached()
+}
+
+/// Removes the container, the network and the image with this name.
+struct Removed(String);
+
+impl Drop for Removed {
+    fn drop(&mut self) {
+        for call in [["rm", "--force"], ["network", "rm"], ["image", "rm"]] {
+            let _ = Command::new("docker").args(call).arg(&self.0).output();
+        }
     }
 }
 

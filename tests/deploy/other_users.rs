@@ -1,7 +1,7 @@
 //! Another user of the machine gets nothing from a running lab.
 
 use std::fs::{self, Permissions};
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::net::SocketAddr;
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
@@ -127,9 +127,16 @@ fn only_the_owner_can_read_the_live_page() {
     let mut line = String::new();
     // The page ends when its output is closed.
     BufReader::new(watch.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
-    let address = serde_json::from_str::<Value>(&line).unwrap()["address"].take();
+    let told = serde_json::from_str::<Value>(&line).unwrap();
+    let address = told["address"].as_str().unwrap();
+    let own_path = told["url"].as_str().unwrap().split(address).nth(1).unwrap().split('#').next().unwrap();
 
-    let answered = [ROOT, STRANGER].map(|user| answers_http(user, &address));
+    // Others can find the port, but not the path.
+    let answered = [own_path, "/"].map(|path| {
+        let mut stream = std::net::TcpStream::connect(address).unwrap();
+        write!(stream, "GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").unwrap();
+        std::io::read_to_string(stream).unwrap().contains("<html")
+    });
     drop(watch.stdout.take());
     watch.wait().unwrap();
     assert_eq!(answered, [true, false]);

@@ -77,7 +77,7 @@ pub fn life() {
     docker(&["rmi", &student.image]);
 }
 
-/// On macOS, as in WSL, every user of the computer can connect to the published ports.
+/// On macOS, as in WSL, every user of the computer can connect to the published ports. So with other users, they need `--publish`.
 pub fn behind_open_ports() {
     let student = Student::new();
     let port = student.create_lab("labrun");
@@ -85,7 +85,12 @@ pub fn behind_open_ports() {
     std::fs::write(&uname, "#!/bin/sh\necho Darwin\n").unwrap();
     std::fs::set_permissions(&uname, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     // The mode stops nobody, as in the folders that Docker Desktop shares.
-    student.run("echo made-up >private.txt && chmod 666 private.txt && labrun deploy my").ends(0);
+    student.run("echo made-up >private.txt && chmod 666 private.txt").ends(0);
+    std::fs::create_dir(student.home().with_file_name("boris")).unwrap();
+    let closed = student.run("labrun deploy my && labrun sql 'SELECT 6 * 7'").ends(0);
+    assert!(closed.err.contains("boris") && closed.out.contains("42"), "{}", closed.all());
+    assert!(!postgres_answers(port));
+    student.run("labrun deploy my --publish").ends(0);
     assert!(postgres_answers(port));
 
     let file = student.folder().join("private.txt").display().to_string();
@@ -146,6 +151,8 @@ pub fn interaction() {
     assert_eq!(verify.wait().unwrap().code(), Some(130));
     let (mut watch, url) = start_until(&student, "labrun watch --open", "http://127.0.0.1:");
     assert!(front_page(&url).contains("pg-1"), "{url}");
+    let guessed = front_page(url.trim_start_matches("http://").split('/').next().unwrap());
+    assert!(guessed.contains(" 403 "), "{guessed}");
     kill(pid(&watch), Signal::SIGTERM).unwrap();
     assert_eq!(watch.wait().unwrap().code(), Some(0));
     assert_eq!(front_page(&url), "");

@@ -17,7 +17,9 @@ use crate::tested_image::{self, SOURCES};
 const STUDENT: u32 = 1234;
 
 pub struct Student {
-    home: TempDir,
+    /// The folder around the home folder. Others beside it would count as further users of the computer.
+    _homes: TempDir,
+    home: PathBuf,
     /// The value of `LABRUN_IMAGE`; empty to build from the sources.
     pub image: String,
 }
@@ -35,9 +37,10 @@ impl Student {
     }
 
     pub fn without_labrun(image: &str) -> Student {
-        let student = Student { home: tempfile::tempdir().unwrap(), image: image.to_owned() };
-        fs::set_permissions(student.home(), fs::Permissions::from_mode(0o755)).unwrap();
-        fs::create_dir(student.folder()).unwrap();
+        let homes = tempfile::tempdir().unwrap();
+        fs::set_permissions(homes.path(), fs::Permissions::from_mode(0o755)).unwrap();
+        let student = Student { home: homes.path().join("anna"), _homes: homes, image: image.to_owned() };
+        fs::create_dir_all(student.folder()).unwrap();
         for folder in [student.home(), &student.folder()] {
             // Only root can do that.
             let _ = chown(folder, Some(STUDENT), Some(STUDENT));
@@ -46,7 +49,7 @@ impl Student {
     }
 
     pub fn home(&self) -> &Path {
-        self.home.path()
+        &self.home
     }
 
     pub fn folder(&self) -> PathBuf {
@@ -116,12 +119,13 @@ pub fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
-/// The answer to a request for the front page of a URL, or an empty text.
+/// The answer to a request for a URL, or an empty text.
 pub fn front_page(url: &str) -> String {
-    let address = url.trim_start_matches("http://").split('/').next().unwrap();
+    let url = url.trim_start_matches("http://").split('#').next().unwrap();
+    let (address, path) = url.split_once('/').unwrap_or((url, ""));
     let mut answer = String::new();
     if let Ok(mut stream) = TcpStream::connect(address) {
-        let _ = write!(stream, "GET / HTTP/1.0\r\nHost: {address}\r\n\r\n");
+        let _ = write!(stream, "GET /{path} HTTP/1.0\r\nHost: {address}\r\n\r\n");
         let _ = stream.read_to_string(&mut answer);
     }
     answer

@@ -237,14 +237,14 @@ impl Finder<'_> {
         let (Some(loaded), Some(output)) = (loaded, self.planner.locate(&self.output)) else {
             return Action::Once(Equipment::default());
         };
-        let mut decision = args.decision(intent, self.globals, &loaded, &output);
+        let mut decision = args.decision(intent, self.globals, &loaded, &output, self.planner.people_at_ports());
         if decision.may_move_ports {
             decision.options.port_offset = self.planner.request().port_offset;
         }
         self.command.environment.insert(launched::DECISION.to_owned(), decision.to_value());
         self.pass_project(args.lab.as_deref(), &loaded);
 
-        let Decision { name, options, beside, may_move_ports } = decision;
+        let Decision { name, options, beside, may_move_ports, .. } = decision;
         let Some(dir) = self.dir_of(&name) else { return Action::Once(Equipment::default()) };
         let equipment = self.nodes(Some(&loaded), options.backend);
         // Such a series removes its own deployments, so they need no keeper.

@@ -117,7 +117,7 @@ fn for_review() -> Value {
             "These queries return the right rows for the lab's data, and have their points. If the task rules out the data \
              of the example, the query is right."
         ),
-        "differences": localized!("Верные строки с отличием", "The right rows, with a difference"),
+        "differences": localized!("Между верным и неверным", "Between right and wrong"),
         "differences_text": localized!(
             "Пока вы не решите, у этих работ нет оценки. Решение о форме действует для всех студентов и задач. Если задача \
              не допускает данных из примера, запрос верен.",

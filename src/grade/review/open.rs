@@ -1,7 +1,8 @@
 //! The differences between right and wrong, about which the instructor decides.
 
 use labrun_homework::compare::form_text;
-use labrun_lab::results::{Comparison, Difference, OtherData, SqlFileResult};
+use labrun_homework::outputs::essence;
+use labrun_lab::results::{Comparison, Difference, OtherData, Query, SqlFileResult};
 use labrun_lab::{Text, text};
 use labrun_record::{Run, StepResult, Verdict};
 
@@ -9,7 +10,7 @@ use super::{sql_work, titles};
 use crate::cause::{Cause, CauseKind};
 use crate::mark::CheckMark;
 
-/// The comparison of a step whose query has the model's rows, but waits for the instructor.
+/// The comparison of a step whose query waits for the instructor.
 pub(crate) fn comparison(run: &Run, step: &StepResult) -> Option<Comparison> {
     if step.verdict != Verdict::Inconclusive {
         return None;
@@ -28,10 +29,16 @@ pub(super) fn causes(comparison: &Comparison, task: &Text) -> Vec<Cause> {
             // One task is about such rows, as with `LEFT JOIN`, and another one is not.
             (Some(form), _) if *difference == Difference::NullRows => of_task.narrowed(form, ()),
             (Some(form), _) => CauseKind::Undecided.titled(form),
+            (None, _) if *difference == Difference::OtherResult => {
+                let model = Query::from(comparison.model.clone());
+                of_task.narrowed(other_reading(), comparison.nearest.as_ref().map(|query| essence(query, &model)))
+            }
+            (None, Some(OtherData::Differs { is_edge_case: true, .. })) => CauseKind::Undecided.titled(edge_case()),
             (None, Some(OtherData::Differs { fingerprint, .. })) => of_task.narrowed(other_result(), fingerprint),
             (None, Some(OtherData::NotTried { obstacle })) => {
                 let why = titles::general(&obstacle.text());
-                of_task.narrowed(text!("не проверено на других данных: {why}", "not tried on other data: {why}"), ())
+                CauseKind::Undecided
+                    .titled(text!("не проверено на других данных: {why}", "not tried on other data: {why}"))
             }
             (None, _) => of_task,
         };
@@ -46,6 +53,20 @@ pub(super) fn form_title(difference: Difference) -> Option<Text> {
 
 pub(super) fn other_result() -> Text {
     text!("другой результат на других данных", "another result on other data")
+}
+
+fn edge_case() -> Text {
+    text!(
+        "строки верны, но отличались бы при NULL, одинаковых названиях или строках без пары",
+        "the right rows, but they would differ with NULL, repeated names or rows without partners"
+    )
+}
+
+fn other_reading() -> Text {
+    text!(
+        "другой результат, возможно, из-за другого понимания задачи",
+        "another result, perhaps another reading of the task"
+    )
 }
 
 /// What is open about a check, without its task; `None` if it has no such difference.
@@ -68,7 +89,12 @@ pub fn entries_of_lab(difference: Difference) -> Option<[&'static str; 2]> {
         Difference::ExtraColumns => ["further_columns: allowed", "further_columns: forbidden"],
         Difference::ColumnOrder => ["columns: any", "columns: same"],
         Difference::RowOrder => ["order: any", "order: sorted"],
-        Difference::NullRows | Difference::OtherData | Difference::MissingColumns | Difference::Values => return None,
+        Difference::MissingColumns => ["missing_columns: allowed", "missing_columns: forbidden"],
+        Difference::OtherColumns => ["other_columns: allowed", "other_columns: forbidden"],
+        Difference::SeveralQueries => ["several_queries: allowed", "several_queries: forbidden"],
+        Difference::FewerRows => ["fewer_rows: allowed", "fewer_rows: forbidden"],
+        Difference::Duplicates => ["duplicates: allowed", "duplicates: forbidden"],
+        Difference::NullRows | Difference::OtherData | Difference::OtherResult | Difference::Values => return None,
     })
 }
 
@@ -82,7 +108,8 @@ mod tests {
     fn each_form_has_entries_that_a_lab_can_have() {
         use Difference::*;
         let forms = [JoinedCells, Rounding, LetterCase, FurtherRows, RowsForCount, ExtraColumns, ColumnOrder, RowOrder];
-        for entry in forms.into_iter().flat_map(|form| entries_of_lab(form).unwrap()) {
+        let loose = [MissingColumns, OtherColumns, SeveralQueries, FewerRows, Duplicates];
+        for entry in forms.into_iter().chain(loose).flat_map(|form| entries_of_lab(form).unwrap()) {
             assert_ne!(serde_saphyr::from_str::<QueryRules>(entry).unwrap(), QueryRules::default(), "{entry}");
         }
     }

@@ -214,6 +214,8 @@ impl<'r> SqlFailure<'r> {
             Difference::ExtraColumns => {
                 text!("верные строки с лишними столбцами", "the right rows with further columns")
             }
+            // Which columns are missing matters, and `wrong_rows` tells that apart.
+            Difference::MissingColumns => return None,
             other => form_title(other)?,
         };
         // One task may ask for an order that another one leaves open.

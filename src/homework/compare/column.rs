@@ -30,7 +30,7 @@ pub(super) fn sum(labels: impl IntoIterator<Item = u64>) -> u64 {
 pub(super) struct Columns<'q> {
     pub all: Vec<Column>,
     pub row_count: usize,
-    query: &'q Query,
+    pub query: &'q Query,
 }
 
 pub(super) struct Column {

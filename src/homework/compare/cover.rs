@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use labrun_lab::results::Difference;
 
 use super::column::{Column, Columns, label};
-use super::links::{self, Link};
+use super::links::Link;
 use super::{Fit, RowOrder, Tolerance};
 
 /// The most cells that the search looks at. Only columns with the same values need more than one try each.
@@ -13,7 +13,7 @@ const MAX_WORK: usize = 4_000_000;
 const MAX_STEPS: usize = 10_000;
 
 /// Links without a column in common, with which the rows agree so far.
-struct Cover<'l> {
+pub(super) struct Cover<'l> {
     links: Vec<&'l Link>,
     /// For each row, one label for all these links.
     own_labels: Vec<u64>,
@@ -21,20 +21,20 @@ struct Cover<'l> {
 }
 
 impl<'l> Cover<'l> {
-    fn empty(row_count: usize) -> Cover<'l> {
+    pub fn empty(row_count: usize) -> Cover<'l> {
         Cover { links: Vec::new(), own_labels: vec![0; row_count], model_labels: vec![0; row_count] }
     }
 
-    fn has_own(&self, column: usize) -> bool {
+    pub fn has_own(&self, column: usize) -> bool {
         self.links.iter().any(|link| link.own.contains(&column))
     }
 
-    fn has_model(&self, column: usize) -> bool {
+    pub fn has_model(&self, column: usize) -> bool {
         self.links.iter().any(|link| link.model.contains(&column))
     }
 
     /// `None` if the link has a column that is used already, or the rows do not agree with it.
-    fn with(&self, link: &'l Link) -> Option<Cover<'l>> {
+    pub fn with(&self, link: &'l Link) -> Option<Cover<'l>> {
         if link.own.iter().any(|it| self.has_own(*it)) || link.model.iter().any(|it| self.has_model(*it)) {
             return None;
         }
@@ -57,7 +57,7 @@ impl<'l> Cover<'l> {
     }
 
     /// The differences of form with these links. `None` if joined cells only have the same letters as their parts.
-    fn forms(&self, own: &Columns<'_>, model: &Columns<'_>, order: &RowOrder) -> Option<BTreeSet<Difference>> {
+    pub fn forms(&self, own: &Columns<'_>, model: &Columns<'_>, order: &RowOrder) -> Option<BTreeSet<Difference>> {
         let counterparts = self.counterparts();
         if !self.links.iter().all(|link| has_whole_parts(link, own, model, &counterparts)) {
             return None;
@@ -67,12 +67,13 @@ impl<'l> Cover<'l> {
         if !(0..own.all.len()).all(|column| self.has_own(column)) {
             forms.insert(Difference::ExtraColumns);
         }
-        // The links are in the order of the model's columns.
-        if !self.links.is_sorted_by_key(|link| link.own.first()) {
+        let mut links = self.links.clone();
+        links.sort_by_key(|link| link.model.first());
+        if !links.is_sorted_by_key(|link| link.own.first()) {
             forms.insert(Difference::ColumnOrder);
         }
         if let RowOrder::By(keys) = order
-            && !keys.iter().all(|key| self.is_in_order(model, *key, &counterparts))
+            && !keys.iter().all(|key| !self.has_model(*key) || self.is_in_order(model, *key, &counterparts))
         {
             forms.insert(Difference::RowOrder);
         }
@@ -151,13 +152,14 @@ fn search(links: &[Link], model: &Columns<'_>, mut is_enough: impl FnMut(&Cover<
 
 /// The best way in which the query has the model's rows, if there is any.
 pub(super) fn best_fit(
+    links: &[Link],
     own: &Columns<'_>,
     model: &Columns<'_>,
     removed: Option<Difference>,
     tolerance: &Tolerance,
 ) -> Option<Fit> {
     let mut best: Option<Fit> = None;
-    search(&links::find(own, model, tolerance.is_coarse), model, |cover| {
+    search(links, model, |cover| {
         let Some(mut forms) = cover.forms(own, model, &tolerance.rows) else { return false };
         forms.extend(removed);
         let fit = tolerance.fit(forms);
@@ -167,22 +169,4 @@ pub(super) fn best_fit(
         best == Some(Fit::EXACT)
     });
     best
-}
-
-/// The model's columns that the query lacks, if it has the values of the others.
-pub(super) fn uncovered(own: &Columns<'_>, model: &Columns<'_>) -> Option<Vec<usize>> {
-    if own.all.is_empty() || own.all.len() > model.all.len() {
-        return None;
-    }
-
-    // The results change their roles: it is the model that has further columns.
-    let mut missing = None;
-    search(&links::find(model, own, false), own, |cover| {
-        let lacking: Vec<usize> = (0..model.all.len()).filter(|column| !cover.has_own(*column)).collect();
-        if !lacking.is_empty() {
-            missing = Some(lacking);
-        }
-        missing.is_some()
-    });
-    missing
 }

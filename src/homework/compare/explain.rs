@@ -5,8 +5,7 @@ use std::collections::{HashMap, HashSet};
 use labrun_lab::results::{Difference, Query};
 use labrun_lab::{Text, text};
 
-use super::column::Columns;
-use super::{Row, comparable_rows, cover};
+use super::{Row, comparable_rows, lacking_columns};
 use crate::rows::is_complete;
 
 /// The most characters of a row in a message.
@@ -30,7 +29,16 @@ pub fn form_text(difference: Difference) -> Option<Text> {
         Difference::RowOrder => text!("строки идут в другом порядке", "the rows are in another order"),
         Difference::ColumnOrder => text!("столбцы идут в другом порядке", "the columns are in another order"),
         Difference::ExtraColumns => text!("есть лишние столбцы", "it has further columns"),
-        Difference::MissingColumns | Difference::Values | Difference::OtherData => return None,
+        Difference::MissingColumns => text!("не хватает столбцов", "columns are missing"),
+        Difference::OtherColumns => {
+            text!("вместо части столбцов выведены другие", "other columns stand in place of some")
+        }
+        Difference::SeveralQueries => {
+            text!("ответ разнесён по нескольким запросам", "the answer is spread over several queries")
+        }
+        Difference::FewerRows => text!("отсортированный список обрывается раньше", "the sorted list ends earlier"),
+        Difference::Duplicates => text!("строки повторяются чаще или реже", "rows are repeated more or less often"),
+        Difference::OtherResult | Difference::Values | Difference::OtherData => return None,
     })
 }
 
@@ -50,7 +58,7 @@ pub fn explain(query: &Query, model: &Query, differences: &[Difference]) -> Text
     }
 
     let forms = Text::join(&forms, ", ");
-    if differences.contains(&Difference::RowsForCount) {
+    if differences.contains(&Difference::RowsForCount) || differences.contains(&Difference::SeveralQueries) {
         return forms;
     }
     if query.count != model.count {
@@ -71,8 +79,7 @@ pub fn explain(query: &Query, model: &Query, differences: &[Difference]) -> Text
 }
 
 fn missing_columns(query: &Query, model: &Query) -> Option<Text> {
-    let (own, wanted) = Columns::of_pair(query, model);
-    let missing = cover::uncovered(&own, &wanted)?;
+    let missing = lacking_columns(query, model)?;
     let names: Vec<&str> = missing.into_iter().filter_map(|place| Some(model.columns.get(place)?.as_str())).collect();
     let names = names.join(", ");
     Some(text!("не хватает столбцов: {names}", "it lacks these columns: {names}"))

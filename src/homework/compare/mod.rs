@@ -1,12 +1,14 @@
 //! Compares the rows of a query with those of a model.
 //!
 //! `links` finds the columns that can stand for each other, and `cover` chooses those with which the rows agree. What
-//! these links needed, such as rounding, is the difference of form.
+//! these links needed, such as rounding, is the difference of form. `partial` is for a query that has only some of the
+//! model's columns, and `reshape` for one with another number of rows.
 
 mod column;
 mod cover;
 mod explain;
 mod links;
+mod partial;
 mod reshape;
 #[cfg(test)]
 mod tests;
@@ -20,11 +22,23 @@ use serde_json::Value;
 
 use self::column::Columns;
 pub use self::explain::{explain, form_text};
+pub(crate) use self::partial::{lacking_columns, lacks_too_much};
 pub(crate) use self::reshape::first_rows;
 pub(crate) use self::ties::Ties;
 use crate::rows::{is_complete, written};
 
 type Row = Vec<Option<String>>;
+
+/// The kinds of difference with which a wrong query, or that of another task, can fit by chance.
+pub(crate) const LOOSE: [Difference; 5] = [
+    Difference::MissingColumns,
+    Difference::OtherColumns,
+    Difference::SeveralQueries,
+    Difference::FewerRows,
+    Difference::Duplicates,
+];
+/// What such a kind adds to the distance of a fit: more than all others together.
+const LOOSE_DISTANCE: usize = 16;
 
 /// What a task says about the form of a result. The instructor decides about a kind of difference that it does not name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -62,12 +76,17 @@ impl Fit {
     /// The fit of a query that is simply right.
     pub const EXACT: Fit = Fit::Rows(Vec::new());
 
+    /// Whether the query has the model's rows only with one of the [`LOOSE`] differences.
+    pub(crate) fn is_loose(&self) -> bool {
+        matches!(self, Fit::Rows(open) if open.iter().any(|form| LOOSE.contains(form)))
+    }
+
     /// Less for a better fit.
     pub(crate) fn distance(&self) -> usize {
         match self {
-            Fit::Rows(open) => open.len(),
+            Fit::Rows(open) => open.iter().map(|form| if LOOSE.contains(form) { LOOSE_DISTANCE } else { 1 }).sum(),
             Fit::Wrong(Difference::Values) => usize::MAX,
-            Fit::Wrong(Difference::MissingColumns) => usize::MAX - 1,
+            Fit::Wrong(form) if LOOSE.contains(form) => usize::MAX - 1,
             Fit::Wrong(_) => usize::MAX - 2,
         }
     }
@@ -94,6 +113,11 @@ impl Tolerance {
             (Difference::NullRows, rules.null_rows),
             (Difference::ExtraColumns, rules.further_columns),
             (Difference::ColumnOrder, column_order),
+            (Difference::MissingColumns, rules.missing_columns),
+            (Difference::OtherColumns, rules.other_columns),
+            (Difference::SeveralQueries, rules.several_queries),
+            (Difference::FewerRows, rules.fewer_rows),
+            (Difference::Duplicates, rules.duplicates),
         ] {
             match rule {
                 Some(FormRule::Allowed) => tolerance.allowed.insert(form),
@@ -109,10 +133,14 @@ impl Tolerance {
         let mut tolerance = Tolerance { is_coarse: true, ..self.clone() };
         tolerance.allowed.extend(open);
         tolerance.allowed.insert(Difference::LetterCase);
+        // On a few rows, the other columns can have the model's values by chance.
+        if open.contains(&Difference::OtherColumns) {
+            tolerance.allowed.extend([Difference::MissingColumns, Difference::ExtraColumns, Difference::JoinedCells]);
+        }
         // The lab's data can hide rounding and an order. But a query has the same columns on all data, so if others fit a
         // few rows, that is chance. And other rows there are the mistakes that a trial looks for.
         let of_columns = [Difference::JoinedCells, Difference::ExtraColumns, Difference::ColumnOrder];
-        for form in of_columns.into_iter().chain(reshape::FORMS) {
+        for form in of_columns.into_iter().chain(reshape::FORMS).chain(LOOSE) {
             if !tolerance.allowed.contains(&form) {
                 tolerance.forbidden.insert(form);
             }
@@ -122,12 +150,17 @@ impl Tolerance {
 
     /// What these differences of form mean.
     fn fit(&self, mut forms: BTreeSet<Difference>) -> Fit {
+        let has_other_columns = forms.contains(&Difference::OtherColumns);
         forms.retain(|form| !self.allowed.contains(form));
         // Accepting further columns also accepts their order, so the order needs no separate decision.
         let demands_order = self.forbidden.contains(&Difference::ColumnOrder) && !self.is_coarse;
         let has_accepted_more = self.is_coarse && self.allowed.contains(&Difference::ExtraColumns);
-        if has_accepted_more || (forms.contains(&Difference::ExtraColumns) && !demands_order) {
+        if has_accepted_more || ((has_other_columns || forms.contains(&Difference::ExtraColumns)) && !demands_order) {
             forms.remove(&Difference::ColumnOrder);
+        }
+        // In the same way, accepting other columns accepts further ones.
+        if has_other_columns && !self.forbidden.contains(&Difference::ExtraColumns) {
+            forms.remove(&Difference::ExtraColumns);
         }
 
         match forms.intersection(&self.forbidden).next() {
@@ -167,11 +200,14 @@ pub fn compare(query: &Query, model: &Query, tolerance: &Tolerance) -> Fit {
 
     let mut best = compare_rows(query, model, None, tolerance);
     for form in reshape::FORMS {
-        if matches!(best, Fit::Wrong(_))
+        if (matches!(best, Fit::Wrong(_)) || best.is_loose())
             && let Some((own, wanted)) = reshape::without(form, query, model)
-            && let fit @ Fit::Rows(_) = compare_rows(&own, &wanted, Some(form), tolerance)
         {
-            best = fit;
+            let fit = compare_rows(&own, &wanted, Some(form), tolerance);
+            // On other data, such rows are simply other ones.
+            if fit.distance() < best.distance() && (matches!(fit, Fit::Rows(_)) || !tolerance.is_coarse) {
+                best = fit;
+            }
         }
     }
     best
@@ -184,11 +220,15 @@ fn compare_rows(query: &Query, model: &Query, removed: Option<Difference>, toler
     }
 
     let (own, wanted) = Columns::of_pair(query, model);
-    if let Some(fit) = cover::best_fit(&own, &wanted, removed, tolerance) {
+    let links = links::find(&own, &wanted, tolerance.is_coarse);
+    if let Some(fit) = cover::best_fit(&links, &own, &wanted, removed, tolerance) {
         return fit;
     }
-    match cover::uncovered(&own, &wanted) {
-        Some(_) => Fit::Wrong(Difference::MissingColumns),
+    match partial::forms(&links, &own, &wanted, &tolerance.rows) {
+        Some(mut forms) => {
+            forms.extend(removed);
+            tolerance.fit(forms)
+        }
         None => Fit::Wrong(Difference::Values),
     }
 }

@@ -1,5 +1,7 @@
 //! Results with another number of rows than the model's, from which a person can still read the same answer.
 
+use std::collections::HashSet;
+
 use labrun_lab::results::{Difference, Query};
 use serde_json::Value;
 
@@ -8,7 +10,13 @@ use crate::ordering::{is_sorted, limit};
 use crate::rows::is_complete;
 
 /// The kinds of difference that change the number of rows.
-pub(super) const FORMS: [Difference; 3] = [Difference::FurtherRows, Difference::RowsForCount, Difference::NullRows];
+pub(super) const FORMS: [Difference; 5] = [
+    Difference::FurtherRows,
+    Difference::RowsForCount,
+    Difference::NullRows,
+    Difference::Duplicates,
+    Difference::FewerRows,
+];
 
 /// The query and the model without a difference of this kind; `None` if they cannot have it.
 pub(super) fn without(form: Difference, query: &Query, model: &Query) -> Option<(Query, Query)> {
@@ -18,13 +26,36 @@ pub(super) fn without(form: Difference, query: &Query, model: &Query) -> Option<
             Some((with_rows(query, vec![vec![query.count.into()]]), model.clone()))
         }
         Difference::NullRows if is_complete(query) => {
-            let own = without_null_rows(query);
-            let wanted = without_null_rows(model);
+            let count = rows_without_null(query).count();
             // Without any rows, all results would be equal.
-            if own.count == wanted.count && wanted.count > 0 { Some((own, wanted)) } else { None }
+            if count == 0 || count != rows_without_null(model).count() {
+                return None;
+            }
+            let [own, wanted] = [query, model].map(|it| with_rows(it, rows_without_null(it).cloned().collect()));
+            Some((own, wanted))
+        }
+        Difference::Duplicates if is_complete(query) && query.count != model.count && shares_a_value(query, model) => {
+            let own = distinct(query);
+            let wanted = distinct(model);
+            if own.count == wanted.count { Some((own, wanted)) } else { None }
+        }
+        Difference::FewerRows if (1..model.count).contains(&query.count) && is_sorted(&model.text) => {
+            // Without any `LIMIT`, it is a condition that has removed the other rows.
+            limit(&query.text).or_else(|| limit(&model.text))?;
+            Some((query.clone(), with_rows(model, model.rows.get(..query.count as usize)?.to_vec())))
         }
         _ => None,
     }
+}
+
+/// Whether the model has a value of the query's first row. Most queries of a file are for other tasks, and fail this quickly.
+fn shares_a_value(query: &Query, model: &Query) -> bool {
+    query.rows.first().is_some_and(|first| model.rows.iter().flatten().any(|cell| first.contains(cell)))
+}
+
+fn distinct(query: &Query) -> Query {
+    let mut seen = HashSet::new();
+    with_rows(query, query.rows.iter().filter(|row| seen.insert(*row)).cloned().collect())
 }
 
 /// Those rows of a sorted query that the model's `LIMIT` would leave.
@@ -41,8 +72,8 @@ fn is_count(query: &Query) -> bool {
     is_one_number && lexemes(&query.text).iter().any(|lexeme| lexeme.is(&["count"]))
 }
 
-fn without_null_rows(query: &Query) -> Query {
-    with_rows(query, query.rows.iter().filter(|row| !row.contains(&Value::Null)).cloned().collect())
+fn rows_without_null(query: &Query) -> impl Iterator<Item = &Vec<Value>> {
+    query.rows.iter().filter(|row| !row.iter().any(Value::is_null))
 }
 
 fn with_rows(query: &Query, rows: Vec<Vec<Value>>) -> Query {

@@ -3,6 +3,10 @@ use serde_json::json;
 
 use super::*;
 
+fn named(text: &str, columns: &[&str], rows: Value) -> Query {
+    Query { text: text.into(), columns: columns.iter().map(|name| (*name).to_owned()).collect(), ..query(rows) }
+}
+
 fn query(rows: Value) -> Query {
     let rows: Vec<Vec<Value>> = serde_json::from_value(rows).unwrap();
     Query { columns: vec![String::new(); rows[0].len()], count: rows.len() as u64, rows, ..Query::default() }
@@ -29,7 +33,7 @@ fn each_kind_of_form_is_named_and_other_rows_are_wrong() {
         (json!([["a", 5], ["b", 9], ["c", 5]]), vec![], Fit::Wrong(Values)),
         (json!([["a", 9], ["b", 5], ["b", 5]]), vec![], Fit::Wrong(Values)),
         (json!([["a", "90"], ["b", 5], ["c", 5]]), vec![], Fit::Wrong(Values)),
-        (json!([["a"], ["b"], ["c"]]), vec![], Fit::Wrong(MissingColumns)),
+        (json!([["a"], ["b"], ["c"]]), vec![], Fit::Rows(vec![MissingColumns])),
         (json!([["a"], ["b"], ["d"]]), vec![], Fit::Wrong(Values)),
     ] {
         assert_eq!(compare(&query(rows.clone()), &model, &ordered_by(&keys)), expected, "{rows}");
@@ -155,4 +159,35 @@ fn an_answer_that_a_person_can_read_from_other_rows_is_open() {
     // On other data, rows with NULL are how a missing LEFT JOIN shows.
     let on_other_data = Tolerance::default().on_other_data(&[]);
     assert_eq!(compare(&query(json!([["x", 1]])), &with_null, &on_other_data), Fit::Wrong(Values));
+}
+
+#[test]
+fn other_columns_are_a_form_but_other_values_are_not() {
+    let model = named("SELECT name, sum(a) FROM t", &["name", "sum"], json!([["x", 7], ["y", 9]]));
+    for (text, columns, rows, expected) in [
+        ("SELECT sum(a), id FROM t", ["sum", "id"], json!([[7, 1], [9, 2]]), Fit::Rows(vec![OtherColumns])),
+        ("SELECT name, id FROM t", ["name", "id"], json!([["x", 1], ["y", 2]]), Fit::Rows(vec![OtherColumns])),
+        ("SELECT name, count(*) FROM t", ["name", "count"], json!([["x", 1], ["y", 2]]), Fit::Wrong(Values)),
+        ("SELECT name, sum(a) FROM t", ["name", "sum"], json!([["v", 7], ["w", 9]]), Fit::Wrong(Values)),
+    ] {
+        assert_eq!(compare(&named(text, &columns, rows), &model, &Tolerance::default()), expected, "{text}");
+    }
+
+    let with_id = named("SELECT id, sum(a) FROM t", &["id", "sum"], json!([[1, 7], [2, 9]]));
+    let strict = Tolerance::of_cells(&serde_json::from_value(json!({"further_columns": "forbidden"})).unwrap());
+    assert_eq!(compare(&with_id, &model, &strict), Fit::Wrong(ExtraColumns));
+}
+
+#[test]
+fn repeated_rows_and_a_shorter_list_are_forms_only_on_the_labs_data() {
+    let model = named("TABLE t ORDER BY 1 LIMIT 3", &["a"], json!([["x"], ["y"], ["z"]]));
+    for (text, rows, expected) in [
+        ("TABLE t", json!([["x"], ["x"], ["y"], ["z"]]), Fit::Rows(vec![Duplicates])),
+        ("TABLE t ORDER BY 1 LIMIT 1", json!([["x"]]), Fit::Rows(vec![FewerRows])),
+        ("TABLE t ORDER BY 1 DESC LIMIT 1", json!([["z"]]), Fit::Wrong(Values)),
+    ] {
+        let query = named(text, &["a"], rows);
+        assert_eq!(compare(&query, &model, &Tolerance::default()), expected, "{text}");
+        assert_eq!(compare(&query, &model, &Tolerance::default().on_other_data(&[])), Fit::Wrong(Values), "{text}");
+    }
 }

@@ -48,6 +48,10 @@ impl Ties {
         Ties { groups, offset }
     }
 
+    pub fn exist(&self) -> bool {
+        self.groups.iter().any(|group| group.len() > 1)
+    }
+
     /// The number of rows if the model's `count` rows are followed by all that tie with the last one.
     pub fn count_with_ties(&self, count: u64) -> Option<u64> {
         let mut end = 0;

@@ -251,6 +251,12 @@ impl Schema {
         Ok(schema)
     }
 
+    /// About as many bytes as it takes.
+    pub fn size(&self) -> usize {
+        let cells = self.tables.iter().flat_map(|table| &table.sample).flatten();
+        cells.map(|cell| size_of::<String>() + cell.as_ref().map_or(0, String::len)).sum()
+    }
+
     /// The places of the tables. Each comes after those that it refers to, unless they form a circle.
     pub fn parents_first(&self) -> Vec<usize> {
         let mut ordered = Vec::new();

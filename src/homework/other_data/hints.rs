@@ -115,6 +115,17 @@ impl Hints {
         hints
     }
 
+    /// Its tests with constants, in a form that can be compared.
+    pub fn tests(&self) -> BTreeSet<String> {
+        let mut tests = BTreeSet::from([format!("{:?}", self.counts)]);
+        for Condition { operator, numbers, texts, .. } in self.conditions.iter().filter(|it| it.is_test) {
+            if !numbers.is_empty() || !texts.is_empty() {
+                tests.insert(format!("{:?}", (operator, numbers, texts)));
+            }
+        }
+        tests
+    }
+
     fn add(&mut self, part: &[Lexeme], known: &BTreeSet<&str>) {
         let has = |choices: &[&str]| part.iter().any(|lexeme| lexeme.is(choices));
         let mut condition = Condition {

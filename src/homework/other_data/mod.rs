@@ -2,35 +2,44 @@
 //!
 //! `catalog` reads the tables that the two queries use, and `hints` what they compare. From both, `values` chooses the
 //! values of each column, and `generator` makes small, seeded `variant`s of the tables. The `sandbox` runs the queries
-//! on them, in a transaction that is never committed, and `experiment` compares their rows.
+//! on many of them in one statement, in a transaction that is never committed. `experiment` leads through this, `findings`
+//! compares the rows, and `example` finds the few rows that show a difference.
 
 mod catalog;
+mod example;
 mod experiment;
+mod findings;
 mod generator;
 mod hints;
 mod random;
+mod records;
 mod sandbox;
 mod values;
 mod variant;
 
-use std::collections::{BTreeSet, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use labrun_lab::results::{Difference, Obstacle, OtherData, Query};
+use labrun_observe::SqlError;
 use tokio::time::Instant;
 
 use self::catalog::Schema;
-use self::experiment::Experiment;
+use self::experiment::{Case, Experiment};
 use self::generator::Generator;
 use self::sandbox::Sandbox;
 use crate::answers::Answer;
 use crate::compare::Tolerance;
 use crate::lexemes::plain;
-use crate::server::StudentCopy;
-use crate::{Connect, is_query};
+use crate::rows::KEPT;
+use crate::server::{Memo, Shared};
+use crate::{Connect, Connection, is_query};
 
 /// The number of variants.
 const VARIANTS: usize = 72;
+/// The time for the end of the transaction.
+const CLOSE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The comparison of one query with the model on other data.
 pub(crate) struct Trial<'a> {
@@ -41,8 +50,10 @@ pub(crate) struct Trial<'a> {
     pub tolerance: Tolerance,
     /// The role that has run the file.
     pub user: &'a str,
-    /// The copy of the lab's database in which the query ran, if it had one.
-    pub copy: Option<&'a StudentCopy>,
+    /// Whether the query ran in a copy of the lab's database.
+    pub has_copy: bool,
+    /// What the class shares, if it has one server.
+    pub shared: Option<&'a Shared>,
 }
 
 /// The result of a trial.
@@ -59,14 +70,15 @@ impl From<OtherData> for Tried {
     }
 }
 
-/// The trials on one server, by everything on which they depend. Many students write the same query.
-#[derive(Debug, Default)]
-pub(crate) struct KnownTrials(Mutex<HashMap<String, Tried>>);
-
-impl KnownTrials {
-    fn all(&self) -> MutexGuard<'_, HashMap<String, Tried>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+/// What the trials on one server have found out, each by everything on which it depends.
+#[derive(Default)]
+pub(crate) struct KnownTrials {
+    /// Many students write the same query.
+    results: Memo<Tried>,
+    /// Most of the others read the same tables,
+    schemas: Memo<Arc<Schema>>,
+    /// and name the same columns and constants, so they get the same variants.
+    cases: Memo<Arc<[Case]>>,
 }
 
 impl Trial<'_> {
@@ -78,15 +90,14 @@ impl Trial<'_> {
         }
 
         let key = format!("{:?}", (text, &self.model.text, &self.preparation, &self.answer.settings, &self.tolerance));
-        let known = self.copy.and_then(|copy| copy.trials.all().get(&key).cloned());
-        if let Some(tried) = known {
+        if let Some(tried) = self.known().and_then(|known| known.results.get(&key)) {
             return tried;
         }
 
-        match self.in_sandbox(server, end).await {
+        match self.in_session(server, end).await {
             Ok(tried) => {
-                if let Some(copy) = self.copy {
-                    copy.trials.all().insert(key, tried.clone());
+                if let Some(known) = self.known() {
+                    known.results.keep(key, tried.clone(), 0);
                 }
                 tried
             }
@@ -94,28 +105,47 @@ impl Trial<'_> {
         }
     }
 
-    async fn in_sandbox(&self, server: &dyn Connect, end: Instant) -> Result<Tried, Obstacle> {
+    fn known(&self) -> Option<&KnownTrials> {
+        self.shared.map(|shared| &shared.trials)
+    }
+
+    async fn in_session(&self, server: &dyn Connect, end: Instant) -> Result<Tried, Obstacle> {
         if !is_query(&self.answer.query.text) || !is_query(&self.model.text) {
             return Err(Obstacle::NoQuery);
         }
 
-        let opened = server.open(&self.answer.database).await;
-        let session = opened.map_err(|error| Obstacle::Refused(error.to_string()))?;
-        let mut sandbox = Sandbox::new(&*session, end);
-        let found = self.try_variants(&mut sandbox).await;
-        sandbox.close().await;
+        let refused = |error: SqlError| Obstacle::Refused(error.to_string());
+        if let Some(shared) = self.shared {
+            let session = shared.take_session(server).await.map_err(refused)?;
+            let found = self.try_variants(&session, end).await;
+            shared.put_back(session).await;
+            return found;
+        }
+
+        let session = server.open(&self.answer.database).await.map_err(refused)?;
+        let found = self.try_variants(&*session, end).await;
+        // This releases the tables before the next step needs them. A lost session is rolled back too.
+        let _ = session.ask("ROLLBACK", KEPT, CLOSE_LIMIT).await;
         found
     }
 
-    async fn try_variants(&self, sandbox: &mut Sandbox<'_>) -> Result<Tried, Obstacle> {
-        let needs_rights = self.copy.is_some() && !self.preparation.is_empty();
+    async fn try_variants(&self, session: &dyn Connection, end: Instant) -> Result<Tried, Obstacle> {
+        let mut sandbox = Sandbox::new(session, end);
+        let needs_rights = self.has_copy && !self.preparation.is_empty();
         sandbox.begin(self.user, &self.answer.settings, needs_rights).await?;
         let relations = sandbox.relations(&self.model.text, &self.answer.query.text, &self.preparation).await?;
-        let schema = Schema::read(sandbox, &relations, self.user, needs_rights).await?;
+
+        let key = format!("{relations:?} {needs_rights}");
+        let schema = match self.known().and_then(|known| known.schemas.get(&key)) {
+            Some(schema) => schema,
+            None => Arc::new(Schema::read(&sandbox, &relations, self.user, needs_rights).await?),
+        };
+        if let Some(known) = self.known() {
+            known.schemas.keep(key, Arc::clone(&schema), schema.size());
+        }
 
         let with_preparation = format!("{};\n{}", self.preparation.join(";\n"), self.answer.query.text);
         let generator = Generator::new(&schema, &self.model.text, &with_preparation);
-        let mut experiment = Experiment::begin(self, sandbox, &generator).await?;
-        experiment.run(VARIANTS).await
+        Experiment::begin(self, &sandbox, &generator).await?.run().await
     }
 }

@@ -1,57 +1,43 @@
 //! A transaction of the superuser in which the lab's tables have other rows. It is never committed.
 //!
 //! The student's query runs in a `SECURITY DEFINER` function that the student's role owns. There, unlike after `SET ROLE`,
-//! it cannot become the superuser again. Whatever it has set is rolled back before the next statement is sent.
+//! it cannot become the superuser again. Whatever it has set is rolled back before the superuser does anything else.
 
 use std::time::Duration;
 
-use labrun_lab::results::{ExampleTable, Obstacle, Query};
-use labrun_observe::{SqlError, SqlOutput};
-use serde_json::Value;
+use labrun_lab::results::{ExampleTable, Obstacle};
+use labrun_observe::{Room, SqlError, SqlOutput};
 use tokio::time::Instant;
 
-use super::catalog::{Schema, Table};
+use super::catalog::{Row, Schema, Table};
+use super::records;
 use super::variant::Variant;
 use crate::Connection;
 use crate::answers::Settings;
 use crate::connection::{identifier, literal};
-use crate::rows::{KEPT, query_of, typed};
+use crate::rows::{KEPT, LARGEST, query_of};
 use crate::server::rights_in_copy;
 
-/// The time for the end of the transaction.
-const CLOSE_LIMIT: Duration = Duration::from_secs(2);
 const CANCELLED: &str = "57014";
+/// The objects that PostgreSQL brings along have smaller ids.
+const FIRST_USER_ID: u32 = 16_384;
 
-/// A function cannot commit, whatever its statements say.
-const ROWS_FUNCTION: &str = "(earlier text[], query text, most int) RETURNS SETOF text LANGUAGE plpgsql AS $$
-DECLARE found_row record; step text;
+/// Returns the records of a query as one text, or NULL if they are too many. A function cannot commit, whatever its
+/// statements say.
+const ROWS_FUNCTION: &str = "(earlier text[], query text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE found_row record; step text; records text := ''; most int := 1000;
 BEGIN
   FOREACH step IN ARRAY earlier LOOP
     EXECUTE step;
   END LOOP;
   FOR found_row IN EXECUTE query LOOP
-    RETURN NEXT found_row::text;
+    records := records || found_row::text;
     most := most - 1;
-    EXIT WHEN most = 0;
+    IF most < 0 OR octet_length(records) > 2000000 THEN
+      RETURN NULL;
+    END IF;
   END LOOP;
-END $$";
-
-/// Inserts rows, and returns the numbers of those that a type or a constraint rejects.
-const FILL_FUNCTION: &str =
-    "CREATE FUNCTION pg_temp.labrun_fill(head text, tuples text[]) RETURNS text LANGUAGE plpgsql AS $$
-DECLARE rejected text := '';
-BEGIN
-  EXECUTE head || array_to_string(tuples, ',');
-  RETURN '';
-EXCEPTION WHEN OTHERS THEN
-  FOR place IN 1 .. cardinality(tuples) LOOP
-    BEGIN
-      EXECUTE head || tuples[place];
-    EXCEPTION WHEN OTHERS THEN
-      rejected := rejected || (place - 1) || ' ';
-    END;
-  END LOOP;
-  RETURN rejected;
+  RETURN records;
 END $$";
 
 /// A query locks each table that it reads, also through a view or a function. [`Sandbox::begin`] takes stronger locks, and
@@ -61,16 +47,20 @@ const LOCKED: &str = "SELECT DISTINCT coalesce(pg_partition_root(relation)::oid,
 
 /// Whose rights a query has.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
+enum Role {
     Instructor,
     Student,
 }
 
 /// The ids of the relations that the queries read.
+#[derive(Debug)]
 pub(super) struct Relations {
     pub of_model: Vec<u32>,
     pub of_query: Vec<u32>,
 }
+
+/// The records of a query, or its error. `None` if it has too many rows to compare.
+pub(super) type Returned = Option<Result<String, String>>;
 
 pub(super) struct Sandbox<'a> {
     session: &'a dyn Connection,
@@ -90,11 +80,11 @@ impl<'a> Sandbox<'a> {
     }
 
     /// The inner error is the server's message about the statement itself.
-    async fn ask(&self, statements: &str) -> Result<Result<SqlOutput, String>, Obstacle> {
+    async fn ask(&self, statements: &str, room: Room) -> Result<Result<SqlOutput, String>, Obstacle> {
         if self.time_left().is_zero() {
             return Err(Obstacle::OutOfTime);
         }
-        match self.session.ask(statements, KEPT, self.time_left()).await {
+        match self.session.ask(statements, room, self.time_left()).await {
             Some(Ok(output)) => Ok(Ok(output)),
             Some(Err(SqlError::Refused { sqlstate, .. })) if sqlstate == CANCELLED => Err(Obstacle::OutOfTime),
             Some(Err(SqlError::Refused { message, .. })) => Ok(Err(message)),
@@ -105,7 +95,7 @@ impl<'a> Sandbox<'a> {
 
     /// Runs labrun's own statements.
     pub async fn run(&self, statements: &str) -> Result<SqlOutput, Obstacle> {
-        self.ask(statements).await?.map_err(Obstacle::Refused)
+        self.ask(statements, KEPT).await?.map_err(Obstacle::Refused)
     }
 
     /// `settings` are those of the file's session. With `needs_rights`, the `user` gets those that it has in its copy.
@@ -113,12 +103,13 @@ impl<'a> Sandbox<'a> {
         let rights = if needs_rights { rights_in_copy(user) } else { String::new() };
         let own_settings = self
             .run(&format!(
-                "BEGIN; {isolate}; {rights}; {FILL_FUNCTION};
+                "BEGIN; {isolate}; {rights}; {functions};
                  CREATE FUNCTION pg_temp.labrun_instructor{ROWS_FUNCTION};
                  CREATE FUNCTION pg_temp.labrun_student{ROWS_FUNCTION} SECURITY DEFINER;
                  ALTER FUNCTION pg_temp.labrun_student OWNER TO {user};
                  SAVEPOINT labrun_query; {read_settings}",
                 isolate = include_str!("isolate.sql"),
+                functions = include_str!("functions.sql"),
                 user = identifier(user),
                 read_settings = Settings::query(),
             ))
@@ -130,38 +121,9 @@ impl<'a> Sandbox<'a> {
         Ok(())
     }
 
-    /// Releases the tables before the next step needs them. A lost session is rolled back too.
-    pub async fn close(self) {
-        let _ = self.session.ask("ROLLBACK", KEPT, CLOSE_LIMIT).await;
-    }
-
-    /// The first rows of a query that runs after the `earlier` statements, each row as the text of a record.
-    async fn records(
-        &self,
-        role: Role,
-        earlier: &[String],
-        query: &str,
-    ) -> Result<Result<SqlOutput, String>, Obstacle> {
-        let function = if role == Role::Student { "labrun_student" } else { "labrun_instructor" };
-        let earlier: Vec<String> = earlier.iter().map(|statement| literal(statement)).collect();
-        let arguments = format!("ARRAY[{}]::text[], {}, {}", earlier.join(","), literal(query), KEPT.rows + 1);
-        let answer = self.ask(&format!("SELECT * FROM pg_temp.{function}({arguments})")).await;
-
-        // This needs a message of its own: the student's query can have changed how the server reads the next one.
-        if role == Role::Student || !matches!(answer, Ok(Ok(_))) {
-            self.undo_query().await?;
-        }
-        answer
-    }
-
-    async fn undo_query(&self) -> Result<(), Obstacle> {
-        self.run("ROLLBACK TO labrun_query").await.map(|_| ())
-    }
-
     /// Finds what both queries read on the lab's data. From now on, the student's query runs after its `preparation`.
     pub async fn relations(&mut self, model: &str, query: &str, preparation: &[&str]) -> Result<Relations, Obstacle> {
         let of_model = self.relations_of(Role::Instructor, &[], model).await?.map_err(Obstacle::Refused)?;
-        self.undo_query().await?;
 
         let with_settings = self.earlier.len();
         self.earlier.extend(preparation.iter().map(|statement| (*statement).to_owned()));
@@ -183,10 +145,19 @@ impl<'a> Sandbox<'a> {
         // Otherwise a view of the student could stand in for `pg_locks`, and name a table whose rows are hidden.
         let statements =
             [earlier, &[query.to_owned(), "SET LOCAL search_path = pg_catalog, pg_temp".to_owned()]].concat();
-        let locked = self.records(role, &statements, LOCKED).await?;
+        let function = if role == Role::Student { "labrun_student" } else { "labrun_instructor" };
+        let call = format!("SELECT pg_temp.{function}({}, {})", array(&statements), literal(LOCKED));
+        let locked = self.ask(&call, KEPT).await?;
+        // This needs a message of its own: the student's query can have changed how the server reads the next one.
+        self.run("ROLLBACK TO labrun_query").await?;
+
         Ok(locked.map(|locked| {
-            let ids = locked.rows.iter().flatten().flatten();
-            ids.filter_map(|id| id.trim_matches(['(', ')']).parse().ok()).collect()
+            let ids = locked.rows.iter().flatten().flatten().flat_map(|text| records::rows(text)).flatten();
+            let mut ids: Vec<u32> = ids.filter_map(|id| id.as_u64()?.try_into().ok()).collect();
+            // The server's own tables are locked only until a session has read them once.
+            ids.retain(|id| *id >= FIRST_USER_ID);
+            ids.sort_unstable();
+            ids
         }))
     }
 
@@ -203,9 +174,7 @@ impl<'a> Sandbox<'a> {
         loop {
             let calls: Vec<String> =
                 schema.tables.iter().zip(&variant.tables).map(|(table, rows)| fill_call(table, rows)).collect();
-            let output = self
-                .run(&format!("ROLLBACK TO labrun_empty; SELECT {}; SAVEPOINT labrun_query", calls.join(", ")))
-                .await?;
+            let output = self.run(&format!("ROLLBACK TO labrun_empty; SELECT {}", calls.join(", "))).await?;
 
             let mut is_complete = true;
             for (rows, rejected) in variant.tables.iter_mut().zip(output.rows.iter().flatten().flatten()) {
@@ -220,19 +189,37 @@ impl<'a> Sandbox<'a> {
         }
     }
 
-    /// The result or the error of a query that has these columns. `None` if it has too many rows to compare.
-    pub async fn rows(&self, role: Role, query: &str, columns: &[String]) -> Result<Option<Query>, Obstacle> {
-        let earlier = if role == Role::Student { &self.earlier[..] } else { &[] };
-        let answer = self.records(role, earlier, query).await?;
+    /// Runs the instructor's `queries`, and then the student's `own` one, on each variant. These are given as their
+    /// [`inserts`]. A variant has no results if the server rejects one of its rows.
+    pub async fn results(
+        &self,
+        variants: &[&str],
+        queries: &[String],
+        own: Option<&str>,
+    ) -> Result<Vec<Option<Vec<Returned>>>, Obstacle> {
+        let width = queries.len() + usize::from(own.is_some());
+        let arguments = format!("{}, {}, {}", array(queries), array(&self.earlier), own.map_or("NULL".into(), literal));
+        let mut all = Vec::new();
+        while all.len() < variants.len() {
+            let rest = variants[all.len()..].join(",");
+            let call =
+                format!("ROLLBACK TO labrun_empty; SELECT * FROM pg_temp.labrun_try(ARRAY[{rest}], {arguments})");
+            let output = self.ask(&call, LARGEST).await?.map_err(Obstacle::Refused)?;
+            if output.rows.is_empty() || output.left_out > 0 {
+                return Err(Obstacle::Refused("the results are too large".to_owned()));
+            }
 
-        let mut result = Query { text: query.to_owned(), columns: columns.to_vec(), ..Query::default() };
-        match answer {
-            Ok(output) if output.left_out > 0 => return Ok(None),
-            Ok(output) => result.rows = output.rows.iter().flatten().flatten().map(|record| cells(record)).collect(),
-            Err(message) => result.error = Some(message),
+            let mut cells = output.rows.into_iter().flatten().peekable();
+            while let Some(first) = cells.peek() {
+                if first.as_deref() == Some("-") {
+                    cells.next();
+                    all.push(None);
+                } else {
+                    all.push(Some(cells.by_ref().take(width).map(returned).collect()));
+                }
+            }
         }
-        result.count = result.rows.len() as u64;
-        Ok(Some(result))
+        Ok(all)
     }
 
     /// The rows that a table has now.
@@ -243,53 +230,39 @@ impl<'a> Sandbox<'a> {
     }
 }
 
-fn fill_call(table: &Table, rows: &[Vec<Option<String>>]) -> String {
-    if rows.is_empty() {
-        return "''".to_owned();
-    }
+fn returned(cell: Option<String>) -> Returned {
+    let cell = cell?;
+    let (sign, text) = cell.split_at_checked(1)?;
+    Some(if sign == "=" { Ok(text.to_owned()) } else { Err(text.to_owned()) })
+}
 
-    let head = format!("INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE VALUES ", table.name, table.column_list());
+fn array(texts: &[String]) -> String {
+    let texts: Vec<String> = texts.iter().map(|text| literal(text)).collect();
+    format!("ARRAY[{}]::text[]", texts.join(","))
+}
+
+fn insert_head(table: &Table) -> String {
+    format!("INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE VALUES ", table.name, table.column_list())
+}
+
+fn tuples(rows: &[Row]) -> Vec<String> {
     let mut tuples = Vec::new();
     for row in rows {
         let values: Vec<String> = row.iter().map(|cell| cell.as_deref().map_or("NULL".to_owned(), literal)).collect();
-        tuples.push(literal(&format!("({})", values.join(","))));
+        tuples.push(format!("({})", values.join(",")));
     }
-    format!("pg_temp.labrun_fill({}, ARRAY[{}])", literal(&head), tuples.join(","))
+    tuples
 }
 
-/// The values in the text of a record, such as `(1,,"a ""b""")`.
-fn cells(record: &str) -> Vec<Value> {
-    let inner = record.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).unwrap_or(record);
-    let mut all = Vec::new();
-    let mut cell: Option<String> = None;
-    let mut is_quoted = false;
-    let mut characters = inner.chars().peekable();
-    while let Some(character) = characters.next() {
-        match character {
-            ',' if !is_quoted => all.push(cell.take()),
-            '\\' => cell.get_or_insert_default().extend(characters.next()),
-            '"' if is_quoted && characters.next_if_eq(&'"').is_some() => cell.get_or_insert_default().push('"'),
-            '"' => {
-                is_quoted = !is_quoted;
-                cell.get_or_insert_default();
-            }
-            other => cell.get_or_insert_default().push(other),
-        }
-    }
-    all.push(cell);
-    all.iter().map(|cell| typed(cell.as_deref())).collect()
+fn fill_call(table: &Table, rows: &[Row]) -> String {
+    format!("pg_temp.labrun_fill({}, {})", literal(&insert_head(table)), array(&tuples(rows)))
 }
 
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_record_is_read_with_its_quotes_and_nulls() {
-        assert_eq!(json!(cells(r#"(1,,"","a, ""b"" \\",t)"#)), json!([1, null, "", r#"a, "b" \"#, "t"]));
-        assert_eq!(cells("()"), [Value::Null]);
-        assert_eq!(json!(cells("(1020006.000)")), json!(["1020006.000"]));
+/// The statements that store a variant, as one constant.
+pub(super) fn inserts(schema: &Schema, variant: &Variant) -> String {
+    let mut statements = String::new();
+    for (table, rows) in schema.tables.iter().zip(&variant.tables).filter(|(_, rows)| !rows.is_empty()) {
+        statements += &format!("{}{};", insert_head(table), tuples(rows).join(","));
     }
+    literal(&statements)
 }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::ops::Range;
 
-use super::catalog::{Reference, Row, Schema};
+use super::catalog::{Kind, Reference, Row, Schema, Table};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Variant {
@@ -46,17 +46,54 @@ impl Variant {
         self.remove_orphans(schema);
     }
 
+    /// Without what students rarely think of: NULL and repeated texts where the lab's rows have none, and rows without partners.
+    /// With `keeps_unpaired`, the last ones stay.
+    pub fn regular(&self, schema: &Schema, keeps_unpaired: bool) -> Variant {
+        let mut regular = self.clone();
+        for (rows, table) in regular.tables.iter_mut().zip(&schema.tables) {
+            (0..table.columns.len()).for_each(|column| keep_values_like_real_ones(rows, table, column));
+        }
+
+        loop {
+            let before = regular.row_count();
+            regular.remove_orphans(schema);
+            if keeps_unpaired {
+                return regular;
+            }
+            for (place, table) in schema.tables.iter().enumerate() {
+                // A hierarchy always has rows without children.
+                for reference in table.references.iter().filter(|reference| reference.parent != place) {
+                    regular.keep_parents_with_rows(place, reference);
+                }
+            }
+            if regular.row_count() == before {
+                return regular;
+            }
+        }
+    }
+
+    fn row_count(&self) -> usize {
+        self.tables.iter().map(Vec::len).sum()
+    }
+
+    fn keep_parents_with_rows(&mut self, table: usize, Reference { parent, columns }: &Reference) {
+        let used: HashSet<_> =
+            self.tables[table].iter().filter_map(|row| key_of(row, columns.iter().map(|(own, _)| *own))).collect();
+        self.tables[*parent]
+            .retain(|row| key_of(row, columns.iter().map(|(_, other)| *other)).is_some_and(|key| used.contains(&key)));
+    }
+
     /// Removes the rows that break a foreign key. Returns whether there were any.
     pub fn remove_orphans(&mut self, schema: &Schema) -> bool {
         let mut has_removed = false;
         loop {
-            let before: usize = self.tables.iter().map(Vec::len).sum();
+            let before = self.row_count();
             for (place, table) in schema.tables.iter().enumerate() {
                 for reference in &table.references {
                     self.keep_rows_with_parent(place, reference);
                 }
             }
-            if self.tables.iter().map(Vec::len).sum::<usize>() == before {
+            if self.row_count() == before {
                 return has_removed;
             }
             has_removed = true;
@@ -70,5 +107,17 @@ impl Variant {
             .collect();
         self.tables[table]
             .retain(|row| key_of(row, columns.iter().map(|(own, _)| *own)).is_none_or(|key| parents.contains(&key)));
+    }
+}
+
+fn keep_values_like_real_ones(rows: &mut Vec<Row>, table: &Table, column: usize) {
+    if table.sample.iter().all(|row| row[column].is_some()) {
+        rows.retain(|row| row[column].is_some());
+    }
+
+    let mut real = HashSet::new();
+    if table.columns[column].kind == Kind::Text && table.sample.iter().all(|row| real.insert(&row[column])) {
+        let mut seen = HashSet::new();
+        rows.retain(|row| seen.insert(row[column].clone()));
     }
 }

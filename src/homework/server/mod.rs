@@ -3,6 +3,8 @@
 //! The superuser never enters a copy, so nothing that a student has put there runs with other rights. Models and trials use
 //! the lab's own database. Roles belong to the whole server, so it is used again only if they are as they were.
 
+mod shared;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,8 +14,9 @@ use labrun_observe::sql::Login;
 use labrun_observe::{Sql, SqlError};
 use labrun_topology::Credentials;
 
+pub(crate) use self::shared::Memo;
+pub use self::shared::{Shared, TimedOutput};
 use crate::connection::{identifier, literal};
-use crate::other_data::KnownTrials;
 
 /// The name of the database in which a student's file runs.
 pub const COPY: &str = "labrun_copy";
@@ -61,7 +64,7 @@ pub struct ClassServer {
     database: String,
     /// The answer to [`SHARED_STATE`] before the first student.
     shared_state: String,
-    trials: Arc<KnownTrials>,
+    shared: Arc<Shared>,
 }
 
 impl std::fmt::Debug for ClassServer {
@@ -73,12 +76,16 @@ impl std::fmt::Debug for ClassServer {
 /// The database [`COPY`], while it is one student's.
 #[derive(Debug)]
 pub struct StudentCopy {
-    /// What is known from earlier students. The lab's database is the same for all.
-    pub(crate) trials: Arc<KnownTrials>,
+    shared: Arc<Shared>,
     has_left: AtomicBool,
 }
 
 impl StudentCopy {
+    /// What is known from earlier students, as long as the lab's database is the same for all.
+    pub fn shared(&self) -> Option<&Shared> {
+        if self.has_left.load(Ordering::Relaxed) { None } else { Some(&self.shared) }
+    }
+
     /// Notes that something outside the copy may have changed, so that the next student needs another server.
     pub fn note_outside_change(&self) {
         self.has_left.store(true, Ordering::Relaxed);
@@ -123,8 +130,8 @@ impl ClassServer {
         }
 
         let shared_state = first_cell(&session, SHARED_STATE).await?;
-        let server =
-            ClassServer { superuser: session, database: database.to_owned(), shared_state, trials: Arc::default() };
+        let shared = Arc::new(Shared::new(address, superuser, database));
+        let server = ClassServer { superuser: session, database: database.to_owned(), shared_state, shared };
         server.make_next_copy().await?;
         Ok(Some(server))
     }
@@ -151,7 +158,7 @@ impl ClassServer {
                  WHERE datname = '{COPY}'"
             ))
             .await?;
-        Ok(StudentCopy { trials: Arc::clone(&self.trials), has_left: AtomicBool::new(false) })
+        Ok(StudentCopy { shared: Arc::clone(&self.shared), has_left: AtomicBool::new(false) })
     }
 
     /// Removes a copy with its sessions. Returns whether the server is as it was, so that the next student can use it.

@@ -13,7 +13,7 @@ use crate::compare::{Fit, explain, form_text};
 pub enum Verdict {
     /// It does.
     Right,
-    /// It has the model's rows, but the instructor has to decide about these kinds of difference.
+    /// It can be right. The instructor has to decide about these kinds of difference.
     Open(Vec<Difference>),
     /// It does not.
     Wrong(Difference),
@@ -37,6 +37,7 @@ impl<'a> Finding<'a> {
             Fit::Rows(open) => open,
             Fit::Wrong(difference) => return Finding { answer, verdict: Verdict::Wrong(difference), other_data },
         };
+        open.retain(|difference| !model.allowed_loose.contains(difference));
 
         match (&other_data, model.other_data) {
             (None | Some(OtherData::Same { .. }), _) | (_, Some(OtherDataRule::Review | OtherDataRule::Skip)) => {}
@@ -78,6 +79,13 @@ impl<'a> Finding<'a> {
         };
 
         let mut reasons = Vec::new();
+        if open.contains(&Difference::OtherResult) {
+            let rows = explain(&self.answer.query, model.query(), &[Difference::Values]);
+            reasons.push(text!(
+                "результат другой, но задачу, возможно, можно понять и так: {rows}",
+                "it has another result, but the task can perhaps be read in that way: {rows}"
+            ));
+        }
         if open.iter().any(|difference| form_text(*difference).is_some()) {
             reasons.push(explain(&self.answer.query, model.query(), open));
         }

@@ -1,9 +1,13 @@
 //! Looks through a file's queries for the one that solves a task, or else for the one that was meant to.
 
+mod doubt;
 mod finding;
+mod mistakes;
 mod model;
 #[cfg(test)]
 mod tests;
+
+use std::sync::Arc;
 
 use labrun_lab::results::Difference;
 use labrun_lab::steps::OtherDataRule;
@@ -14,11 +18,10 @@ pub use self::model::Model;
 use crate::Connect;
 use crate::answers::{Answer, Answers};
 use crate::compare::{Fit, compare, first_rows};
-use crate::nearest::likeness;
 use crate::ordering::Alternatives;
 use crate::other_data::Trial;
 use crate::rows::{LARGEST, is_complete, query_of};
-use crate::server::StudentCopy;
+use crate::server::{StudentCopy, TimedOutput};
 
 /// The most queries of one task that are tried on other data.
 const MAX_TRIALS: usize = 8;
@@ -60,9 +63,10 @@ impl<'a> Task<'a> {
         let mut alternatives = None;
         let mut findings = Vec::new();
         let mut of_other_form = Vec::new();
-        let mut wrong = Vec::new();
+        let mut others = Vec::new();
         for answer in answers {
             match self.fit(answer, &mut alternatives).await {
+                fit if fit.is_loose() => others.push((answer, fit)),
                 Fit::Rows(open) if open.is_empty() && findings.len() < MAX_TRIALS => {
                     let finding = self.tried(answer, Fit::EXACT).await;
                     if finding.is_beyond_doubt() {
@@ -71,7 +75,7 @@ impl<'a> Task<'a> {
                     findings.push(finding);
                 }
                 fit @ Fit::Rows(_) => of_other_form.push((answer, fit)),
-                fit @ Fit::Wrong(_) => wrong.push((answer, fit)),
+                fit @ Fit::Wrong(_) => others.push((answer, fit)),
             }
         }
 
@@ -88,14 +92,17 @@ impl<'a> Task<'a> {
 
         // Without headings, only the words show that a wrong query was the student's try.
         if self.place.is_some()
-            && wrong.iter().any(|(answer, _)| answer.resembles == self.place && !self.is_foreign(answer))
+            && others.iter().any(|(answer, _)| answer.resembles == self.place && !self.is_foreign(answer))
         {
             findings.retain(|finding| !self.has_rows_by_chance(finding));
         }
 
         // A query that was not tried to the end could be the best one.
         findings.sort_by_key(|finding| (!finding.is_unfinished(), finding.rank(), self.standing(finding.answer)));
-        findings.into_iter().next().or_else(|| self.nearest(wrong))
+        match findings.into_iter().next() {
+            Some(best) => Some(best),
+            None => self.best_of_others(others).await,
+        }
     }
 
     /// Whether a query stands under this task's number or text.
@@ -128,19 +135,6 @@ impl<'a> Task<'a> {
         }
     }
 
-    fn nearest(&self, wrong: Vec<(&'a Answer, Fit)>) -> Option<Finding<'a>> {
-        let mut best: Option<(f64, &Answer, Fit)> = None;
-        for (answer, fit) in wrong.into_iter().filter(|(answer, _)| !self.is_foreign(answer)) {
-            // A student can try something small under the heading first, so a query below it can be nearer.
-            let for_heading = if self.is_own(answer) { 2.0 } else { 0.0 };
-            let likeness = likeness(answer, &fit, &self.model.answer) + for_heading;
-            if best.as_ref().is_none_or(|(best, ..)| likeness > *best) {
-                best = Some((likeness, answer, fit));
-            }
-        }
-        best.map(|(_, answer, fit)| Finding::new(answer, fit, None, self.model))
-    }
-
     /// Compares a query with the model, and with the results that the model could have had because of ties.
     async fn fit(&self, answer: &Answer, alternatives: &mut Option<Alternatives>) -> Fit {
         let model = self.model.query();
@@ -160,17 +154,27 @@ impl<'a> Task<'a> {
     async fn alternatives(&self) -> Alternatives {
         let model = self.model.query();
         let mut results = Vec::new();
-        let texts = Alternatives::queries(model);
-        if !texts.is_empty()
-            && let Ok(session) = self.server.open(self.database).await
-        {
-            for text in texts {
-                let time = self.end.saturating_duration_since(Instant::now()) / 8;
-                let output = session.ask(&text, LARGEST, time).await.and_then(Result::ok);
-                results.push(output.map(|output| query_of(&text, &output)));
-            }
+        for text in Alternatives::queries(model) {
+            results.push(self.on_lab_data(&text).await.map(|ran| query_of(&text, &ran.output)));
         }
         Alternatives::new(model, results, &self.model.tolerance)
+    }
+
+    /// The result of one of labrun's own queries; `None` if it fails.
+    async fn on_lab_data(&self, text: &str) -> Option<Arc<TimedOutput>> {
+        let shared = self.copy.and_then(StudentCopy::shared);
+        if let Some(known) = shared.and_then(|shared| shared.output_of(text)) {
+            return Some(known);
+        }
+
+        let began = Instant::now();
+        let session = self.server.open(self.database).await.ok()?;
+        let output = session.ask(text, LARGEST, self.end.saturating_duration_since(began) / 8).await?.ok()?;
+        let ran = Arc::new(TimedOutput { output, time: began.elapsed() });
+        if let Some(shared) = shared {
+            shared.keep_output(text, &ran);
+        }
+        Some(ran)
     }
 
     /// The finding for a query that has the model's rows.
@@ -186,7 +190,8 @@ impl<'a> Task<'a> {
             preparation: self.answers.preparation(answer),
             tolerance: self.model.tolerance.on_other_data(open),
             user: self.user,
-            copy: self.copy,
+            has_copy: self.copy.is_some(),
+            shared: self.copy.and_then(StudentCopy::shared),
         };
         // Further queries of the file may need a trial too.
         let now = Instant::now();

@@ -1,12 +1,14 @@
 //! The instructor's query with its rows. Whatever goes wrong with it is no mistake of the student.
 
+use std::collections::BTreeSet;
+
 use labrun_lab::results::{Difference, Query};
-use labrun_lab::steps::{ModelOptions, OrderRule, OtherDataRule};
+use labrun_lab::steps::{ModelOptions, OrderRule, OtherDataRule, OtherResultsRule};
 use labrun_lab::{Text, text};
 use labrun_observe::SqlOutput;
 
 use crate::answers::Answer;
-use crate::compare::{Fit, RowOrder, Tolerance, compare};
+use crate::compare::{Fit, LOOSE, RowOrder, Tolerance, compare};
 use crate::ordering::is_sorted;
 use crate::rows::query_of;
 
@@ -15,6 +17,10 @@ use crate::rows::query_of;
 pub struct Model {
     pub(super) answer: Answer,
     pub(super) tolerance: Tolerance,
+    /// The loose differences that the lab allows. They are not in the tolerance, because such a fit can still be chance.
+    pub(super) allowed_loose: BTreeSet<Difference>,
+    /// Whether a query with another result is wrong, also if no mistake is found in it.
+    pub(super) forbids_other_results: bool,
     /// What a difference on other data means; `None` if the instructor decides.
     pub(super) other_data: Option<OtherDataRule>,
 }
@@ -39,7 +45,14 @@ impl Model {
         if options.rules.order.is_some() || !options.sorted_by.is_empty() {
             tolerance.forbidden.insert(Difference::RowOrder);
         }
-        Ok(Model { answer: Answer::of(query), tolerance, other_data: options.rules.other_data })
+        let allowed_loose = LOOSE.into_iter().filter(|form| tolerance.allowed.remove(form)).collect();
+        Ok(Model {
+            answer: Answer::of(query),
+            tolerance,
+            allowed_loose,
+            forbids_other_results: options.rules.other_results == Some(OtherResultsRule::Forbidden),
+            other_data: options.rules.other_data,
+        })
     }
 
     /// Its text and its rows.
@@ -47,9 +60,10 @@ impl Model {
         &self.answer.query
     }
 
-    /// Whether a query has its rows, in a form that is not forbidden.
+    /// Whether a query has all its rows and columns, in a form that is not forbidden.
     pub fn has_rows_of(&self, query: &Query) -> bool {
-        matches!(compare(query, self.query(), &self.tolerance), Fit::Rows(_))
+        let fit = compare(query, self.query(), &self.tolerance);
+        matches!(fit, Fit::Rows(_)) && !fit.is_loose()
     }
 }
 

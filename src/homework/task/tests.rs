@@ -21,7 +21,7 @@ impl Connect for Closed {
 
 fn output(rows: &[&[&str]]) -> SqlOutput {
     SqlOutput {
-        columns: vec![String::new(); rows[0].len()],
+        columns: vec![String::new(); rows.first().map_or(1, |row| row.len())],
         rows: rows.iter().map(|row| row.iter().map(|cell| Some((*cell).to_owned())).collect()).collect(),
         ..SqlOutput::default()
     }
@@ -92,6 +92,19 @@ fn another_tasks_query_counts_only_if_it_is_right() {
         (vec![(Some(1), right), (Some(0), far)], Some((0, Verdict::Right))),
         (vec![(Some(1), close)], None),
     ] {
-        assert_eq!(best("TABLE t", json!({"other_data": "skip"}), &queries), expected, "{queries:?}");
+        let rules = json!({"other_data": "skip", "other_results": "forbidden"});
+        assert_eq!(best("TABLE t", rules, &queries), expected, "{queries:?}");
+    }
+}
+
+#[test]
+fn another_result_is_open_unless_it_is_empty_or_has_a_mistake() {
+    let longer: &[&[&str]] = &[&["a"], &["b"], &["c"]];
+    let open = Verdict::Open(vec![Difference::OtherResult]);
+    let wrong = Verdict::Wrong(Difference::Values);
+    for (model, rows, expected) in
+        [("TABLE t", longer, open), ("TABLE t", &[], wrong.clone()), ("TABLE t WHERE a = 'x'", longer, wrong)]
+    {
+        assert_eq!(best(model, json!({}), &[(Some(0), rows)]), Some((0, expected)), "{model} {rows:?}");
     }
 }

@@ -23,6 +23,9 @@ pub enum OtherData {
         example: Box<Example>,
         /// The same for queries that differ on the same variants, and in the same way.
         fingerprint: String,
+        /// Whether it differs only with NULL, repeated texts or rows without partners, for which the model makes no provision.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_edge_case: bool,
     },
     /// Nothing is known.
     NotTried {

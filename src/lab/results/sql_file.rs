@@ -153,6 +153,16 @@ pub enum Difference {
     ExtraColumns,
     /// Only in that some columns are missing.
     MissingColumns,
+    /// Only in that other columns stand in place of some, such as an id for a name.
+    OtherColumns,
+    /// Only in that the columns are spread over several queries.
+    SeveralQueries,
+    /// Only in that it ends earlier in the model's sorted rows.
+    FewerRows,
+    /// Only in how often rows are repeated.
+    Duplicates,
+    /// In its rows or values, although no mistake was found in its text. It can be another reading of the task.
+    OtherResult,
     /// In anything else.
     Values,
     /// Only on other data than the lab's.

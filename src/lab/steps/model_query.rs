@@ -41,6 +41,24 @@ pub struct ModelQuery {
     /// Whether rows that contain NULL may be added or left out: `allowed` or `forbidden`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub null_rows: Option<String>,
+    /// Whether a query may lack some of the model's columns: `allowed` or `forbidden`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_columns: Option<String>,
+    /// Whether other columns may stand in place of some of the model's: `allowed` or `forbidden`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_columns: Option<String>,
+    /// Whether the model's columns may be spread over several queries: `allowed` or `forbidden`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub several_queries: Option<String>,
+    /// Whether a query may have only the first of the model's sorted rows: `allowed` or `forbidden`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fewer_rows: Option<String>,
+    /// Whether rows may be repeated more or less often than in the model: `allowed` or `forbidden`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duplicates: Option<String>,
+    /// What becomes of a query with another result, in whose text labrun finds no mistake: it is `open`, or `forbidden`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_results: Option<String>,
     /// What becomes of a query that has the model's rows, but differs from it on other data: it keeps its points and goes to
     /// the `review`, or the difference does `count`. With `skip`, no other data is tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -78,6 +96,24 @@ pub struct QueryRules {
     /// Rows with NULL that are added or left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub null_rows: Option<FormRule>,
+    /// Columns of the model that a query lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing_columns: Option<FormRule>,
+    /// Other columns in place of some of the model's, such as an id for a name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other_columns: Option<FormRule>,
+    /// The model's columns in several queries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub several_queries: Option<FormRule>,
+    /// Only the first of the model's sorted rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fewer_rows: Option<FormRule>,
+    /// Rows that are repeated more or less often.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub duplicates: Option<FormRule>,
+    /// Another result, of a query in whose text labrun finds no mistake.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other_results: Option<OtherResultsRule>,
     /// A difference on other data than the lab's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub other_data: Option<OtherDataRule>,
@@ -115,6 +151,16 @@ pub enum FormRule {
     Forbidden,
 }
 
+/// What another result means, if labrun finds no mistake in the query.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum OtherResultsRule {
+    /// The instructor decides.
+    Open,
+    /// The query is wrong.
+    Forbidden,
+}
+
 /// What a difference on other data means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -137,7 +183,7 @@ pub struct ModelOptions {
 }
 
 /// The keys of [`QueryRules`], each with its values.
-const CHOICES: [(&str, &[&str]); 10] = [
+const CHOICES: [(&str, &[&str]); 16] = [
     ("order", &["any", "sorted", "same"]),
     ("columns", &["any", "same"]),
     ("further_columns", &["allowed", "forbidden"]),
@@ -147,12 +193,18 @@ const CHOICES: [(&str, &[&str]); 10] = [
     ("further_rows", &["allowed", "forbidden"]),
     ("rows_for_count", &["allowed", "forbidden"]),
     ("null_rows", &["allowed", "forbidden"]),
+    ("missing_columns", &["allowed", "forbidden"]),
+    ("other_columns", &["allowed", "forbidden"]),
+    ("several_queries", &["allowed", "forbidden"]),
+    ("fewer_rows", &["allowed", "forbidden"]),
+    ("duplicates", &["allowed", "forbidden"]),
+    ("other_results", &["open", "forbidden"]),
     ("other_data", &["review", "count", "skip"]),
 ];
 
 impl ModelQuery {
     /// The options in the order of [`CHOICES`].
-    fn written_rules(&mut self) -> [&mut Option<String>; 10] {
+    fn written_rules(&mut self) -> [&mut Option<String>; 16] {
         [
             &mut self.order,
             &mut self.columns,
@@ -163,6 +215,12 @@ impl ModelQuery {
             &mut self.further_rows,
             &mut self.rows_for_count,
             &mut self.null_rows,
+            &mut self.missing_columns,
+            &mut self.other_columns,
+            &mut self.several_queries,
+            &mut self.fewer_rows,
+            &mut self.duplicates,
+            &mut self.other_results,
             &mut self.other_data,
         ]
     }
@@ -202,10 +260,14 @@ impl ModelQuery {
 
 /// The value of an option's template, which is empty if the option is missing.
 fn filled(option: &Option<String>, context: &Value) -> Option<String> {
-    match option {
-        Some(template) => expr::render(template, context).ok(),
-        None => Some(String::new()),
+    let Some(template) = option else { return Some(String::new()) };
+    // The check `query` passes on each of its many parameters, and rendering them all would take longer than its task.
+    if let Some(name) = template.strip_circumfix("{{ params.", " }}")
+        && let Some(value) = context["params"][name].as_str()
+    {
+        return Some(value.to_owned());
     }
+    expr::render(template, context).ok()
 }
 
 fn unknown_value(key: &str, value: &str, choices: &[&str]) -> Text {

@@ -191,6 +191,11 @@ impl Planner {
         self.computer().system == System::Linux && !self.machine.is_rootless && !self.machine.is_virtual
     }
 
+    /// The people of this computer, if there are several and each of them could connect to a published port.
+    pub fn people_at_ports(&self) -> &[String] {
+        if self.can_refuse_other_users() { &[] } else { &self.computer().people }
+    }
+
     /// The calls that start a relay for the ports of nodes, through which other users would get the user's folder. Behind
     /// `--publish`, all connections come from Docker, so only a relay that listens on the computer itself can refuse them.
     pub(super) fn run_private_relay(&self, name: &str, keeper: &str, ports: &[Port]) -> Vec<Arguments> {

@@ -1,6 +1,6 @@
 //! Decides which requests are answered.
 //!
-//! Everybody who is let in may read: the page is made for projectors and phones. Only the page whose address has the
+//! With `--listen`, everybody may read: the page is made for projectors and phones. Only the page whose address has the
 //! token may change something. Other web pages may do neither: they cannot read the page through a name that they control
 //! (DNS rebinding), and cannot send a request in the name of the user.
 
@@ -14,7 +14,33 @@ use hyper::{Method, StatusCode};
 /// The header with the token.
 pub const TOKEN: &str = "x-labrun-token";
 
-/// The secret that allows changes.
+/// Who may read the page.
+#[derive(Debug, Clone)]
+pub enum Readers {
+    /// Everybody who can connect.
+    All,
+    /// Those who know the secret folder in its address. The user of a connection is unknown behind Docker and WSL.
+    Knowing(Token),
+}
+
+impl Readers {
+    /// The path of the page.
+    pub fn front_page(&self) -> String {
+        match self {
+            Readers::All => "/".to_owned(),
+            Readers::Knowing(folder) => format!("/{}/", folder.secret()),
+        }
+    }
+
+    /// The requested path without the secret folder.
+    pub fn admit<'a>(&self, path: &'a str) -> Result<&'a str, Refusal> {
+        let Readers::Knowing(folder) = self else { return Ok(path) };
+        let given = path.split('/').nth(1).filter(|given| folder.is(given.as_bytes())).ok_or(Refusal::Folder)?;
+        path.get(1 + given.len()..).ok_or(Refusal::Folder)
+    }
+}
+
+/// A secret in the address of the page.
 #[derive(Clone)]
 pub struct Token(String);
 
@@ -53,6 +79,8 @@ pub enum Refusal {
     Origin,
     /// It has no valid token.
     Token,
+    /// Its path lacks the secret folder.
+    Folder,
 }
 
 impl Refusal {
@@ -60,7 +88,7 @@ impl Refusal {
     pub fn status(self) -> StatusCode {
         match self {
             Refusal::Host => StatusCode::MISDIRECTED_REQUEST,
-            Refusal::Origin | Refusal::Token => StatusCode::FORBIDDEN,
+            Refusal::Origin | Refusal::Token | Refusal::Folder => StatusCode::FORBIDDEN,
         }
     }
 
@@ -70,6 +98,7 @@ impl Refusal {
             Refusal::Host => "Open this page by its IP address.\n",
             Refusal::Origin => "Requests from other pages are not allowed.\n",
             Refusal::Token => "Only the page whose address has the token can do this.\n",
+            Refusal::Folder => "Open the whole address that `labrun watch --open` has printed.\n",
         }
     }
 }

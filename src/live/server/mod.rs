@@ -7,7 +7,6 @@ mod limits;
 mod tests;
 
 use std::convert::Infallible;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,10 +25,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 
-use self::guard::Token;
+use self::guard::{Readers, Token};
 use self::limits::{Connections, Place};
 use crate::page::{self, Page, Parts};
-use labrun_deploy::{Gate, own_users};
 use labrun_lab::model::{FaultKind, Lang};
 
 /// The maximum size of a request's body and of its headers, in bytes.
@@ -125,6 +123,8 @@ pub struct Server {
     pub lang: Lang,
     /// Its parts.
     pub shown: watch::Receiver<Arc<Shown>>,
+    /// Who may read it.
+    pub readers: Readers,
     /// Allows changes.
     pub token: Token,
     /// Receives the actions.
@@ -134,7 +134,6 @@ pub struct Server {
 /// Answers requests until it is dropped.
 pub async fn serve(listener: TcpListener, server: Server) {
     let (server, connections) = (Arc::new(server), Connections::default());
-    let gate = gate_for(&listener);
     let mut open = JoinSet::new();
     loop {
         let accepted = tokio::select! {
@@ -142,7 +141,6 @@ pub async fn serve(listener: TcpListener, server: Server) {
             Some(_) = open.join_next() => continue,
         };
         match accepted {
-            Ok((stream, _)) if gate.as_ref().is_some_and(|gate| !gate.admits(&stream)) => {}
             Ok((stream, from)) => {
                 // A connection without a place is closed.
                 if let Some(place) = connections.enter(from.ip()) {
@@ -151,14 +149,6 @@ pub async fn serve(listener: TcpListener, server: Server) {
             }
             Err(_) => tokio::time::sleep(PAUSE).await,
         }
-    }
-}
-
-/// A page on the loopback address is for its owner, and not for the machine's other users.
-fn gate_for(listener: &TcpListener) -> Option<Gate> {
-    match listener.local_addr() {
-        Ok(SocketAddr::V4(address)) if address.ip().is_loopback() => Gate::open(own_users()).ok(),
-        _ => None,
     }
 }
 
@@ -174,7 +164,11 @@ async fn connection(stream: TcpStream, server: Arc<Server>, _place: Place) {
 }
 
 async fn answer(request: Request<Incoming>, server: &Server) -> Response<Body> {
-    let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+    let method = request.method().clone();
+    let path = match server.readers.admit(request.uri().path()) {
+        Ok(path) => path.to_owned(),
+        Err(refusal) => return text(refusal.status(), refusal.words()),
+    };
     if let Err(refusal) = guard::check(&method, &path, request.headers(), &server.token) {
         return text(refusal.status(), refusal.words());
     }

@@ -18,6 +18,10 @@ struct Running {
 }
 
 async fn start() -> Running {
+    start_for(Readers::All).await
+}
+
+async fn start_for(readers: Readers) -> Running {
     let mut story = story(9_000);
     story.samples = failover(9_000);
     let pages = [Lang::Ru, Lang::En].map(|lang| Page::new(lang, &story, Choice::default()).unwrap());
@@ -28,7 +32,7 @@ async fn start() -> Running {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let mut serving = JoinSet::new();
-    let server = Server { pages: Arc::new(pages), lang: Lang::En, shown, token: token.clone(), asked: asks };
+    let server = Server { pages: Arc::new(pages), lang: Lang::En, shown, readers, token: token.clone(), asked: asks };
     serving.spawn(serve(listener, server));
     Running { address, token, shown: sender, asked, _serving: serving }
 }
@@ -77,6 +81,18 @@ async fn the_page_needs_only_this_server_and_has_no_token() {
         assert_eq!(status(&running.answer(&format!("GET /{file}"), "", "").await), "200");
     }
     assert_eq!(status(&running.answer("GET /../Cargo.toml", "", "").await), "404");
+}
+
+#[tokio::test]
+async fn a_private_page_answers_only_below_its_secret_folder() {
+    let readers = Readers::Knowing(Token::random().unwrap());
+    let (folder, running) = (readers.front_page(), start_for(readers).await);
+    let guessed = format!("/{}/", "0".repeat(32));
+    for path in ["/", "/events", "/live.js", "//", &guessed, &folder[..32]] {
+        assert_eq!(status(&running.answer(&format!("GET {path}"), "", "").await), "403", "{path}");
+    }
+    assert!(running.answer(&format!("GET {folder}?lang=ru"), "", "").await.contains("pg-master"));
+    assert_eq!(status(&running.answer(&format!("GET {folder}live.js"), "", "").await), "200");
 }
 
 #[tokio::test]

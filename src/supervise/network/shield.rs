@@ -6,7 +6,7 @@
 //! filter disappears with the bridge, and unlike a route in a container, it holds from the start and after a restart.
 
 use std::io;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 use netlink_packet_core::{DefaultNla, NLM_F_ACK, NLM_F_CREATE};
 use nix::libc::{
@@ -42,6 +42,7 @@ const FRAGMENT: u32 = IP_HEADER + 6;
 const TIME_TO_LIVE: u32 = IP_HEADER + 8;
 const PROTOCOL: u32 = IP_HEADER + 9;
 const SOURCE: u32 = IP_HEADER + 12;
+const DESTINATION: u32 = IP_HEADER + 16;
 /// Positions after the header of IPv4.
 const SOURCE_PORT: u32 = 0;
 const DESTINATION_PORT: u32 = 2;
@@ -51,6 +52,19 @@ const FRAGMENT_OFFSET: u32 = 0x1fff;
 const SYN: u32 = 0x02;
 const ACK: u32 = 0x10;
 const DNS_PORT: u32 = 53;
+const WEB_PORTS: [u32; 2] = [80, 443];
+/// The ranges of addresses that are not on the Internet (RFC 6890), with the lengths of their prefixes.
+const NOT_PUBLIC: [([u8; 4], u32); 9] = [
+    ([0, 0, 0, 0], 8),
+    ([10, 0, 0, 0], 8),
+    ([100, 64, 0, 0], 10),
+    ([127, 0, 0, 0], 8),
+    ([169, 254, 0, 0], 16),
+    ([172, 16, 0, 0], 12),
+    ([192, 168, 0, 0], 16),
+    ([198, 18, 0, 0], 15),
+    ([224, 0, 0, 0], 3),
+];
 
 /// The bridges to filter.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +83,12 @@ pub enum Allowed {
     /// Look up names, and connect to other machines.
     Downloads {
         /// Servers that they may use even if they run on this machine.
+        proxies: Vec<SocketAddrV4>,
+    },
+    /// Look up names, and connect to web servers on the Internet. This is for an engine that forwards connections through a
+    /// program on the user's machine, so that the answers of that machine look like those of any other.
+    PublicWeb {
+        /// Servers that they may use at any address.
         proxies: Vec<SocketAddrV4>,
     },
 }
@@ -144,8 +164,30 @@ fn from_containers(allowed: &Allowed) -> Program {
             program.load_after_ip_header(BPF_H, DESTINATION_PORT);
             program.end_unless(DNS_PORT, DROP);
         }
+        Allowed::PublicWeb { proxies } => {
+            program.run_if(IPPROTO_UDP as u32, only_to_ports(&[DNS_PORT]));
+            program.end_unless(IPPROTO_TCP as u32, DROP);
+            program.pass_servers(proxies, DESTINATION, DESTINATION_PORT);
+            for (first, prefix) in NOT_PUBLIC {
+                program.load(BPF_W, DESTINATION);
+                program.keep_bits(u32::MAX << (Ipv4Addr::BITS - prefix));
+                program.end_if(u32::from_be_bytes(first), DROP);
+            }
+            program.0.extend(only_to_ports(&WEB_PORTS).0);
+            return program;
+        }
     }
     program.end(PASS);
+    program
+}
+
+fn only_to_ports(ports: &[u32]) -> Program {
+    let mut program = Program::default();
+    program.load_after_ip_header(BPF_H, DESTINATION_PORT);
+    for port in ports {
+        program.end_if(*port, PASS);
+    }
+    program.end(DROP);
     program
 }
 
@@ -163,13 +205,7 @@ fn to_containers(own_time_to_live: u32, proxies: &[SocketAddrV4]) -> Program {
     program.keep_bits(SYN | ACK);
     program.end_unless(SYN | ACK, PASS);
 
-    for proxy in proxies {
-        let mut for_address = Program::default();
-        for_address.load_after_ip_header(BPF_H, SOURCE_PORT);
-        for_address.end_if(proxy.port().into(), PASS);
-        program.load(BPF_W, SOURCE);
-        program.run_if(proxy.ip().to_bits(), for_address);
-    }
+    program.pass_servers(proxies, SOURCE, SOURCE_PORT);
     program.end(DROP);
     program
 }
@@ -186,6 +222,17 @@ impl Program {
     fn load_after_ip_header(&mut self, size: u32, position: u32) {
         self.add(BPF_LDX | BPF_B | BPF_MSH, [0, 0], IP_HEADER);
         self.add(BPF_LD | size | BPF_IND, [0, 0], IP_HEADER + position);
+    }
+
+    /// Lets a packet pass if it has the address and the port of one of the servers at these positions.
+    fn pass_servers(&mut self, servers: &[SocketAddrV4], address: u32, port: u32) {
+        for server in servers {
+            let mut for_address = Program::default();
+            for_address.load_after_ip_header(BPF_H, port);
+            for_address.end_if(server.port().into(), PASS);
+            self.load(BPF_W, address);
+            self.run_if(server.ip().to_bits(), for_address);
+        }
     }
 
     fn keep_bits(&mut self, bits: u32) {

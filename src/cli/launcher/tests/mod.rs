@@ -224,6 +224,17 @@ fn behind_open_ports_the_nodes_run_as_another_user() {
 }
 
 #[test]
+fn ports_that_other_people_could_use_are_published_only_on_request() {
+    let mut fixture = Fixture::new();
+    fixture.variables.push_str("home /home/anna/\nhome /home/boris/\n");
+    assert!(fixture.calls("deploy").contains("--publish"), "the relay refuses Boris");
+
+    fixture.machine.is_virtual = true;
+    assert!(!fixture.calls("deploy").contains("--publish") && !fixture.calls("run").contains("--publish"));
+    assert!(fixture.calls("deploy --publish").contains("--publish 127.0.0.1:"));
+}
+
+#[test]
 fn ports_are_published_on_loopback_only() {
     let fixture = Fixture::new();
     let moved = fixture.calls("deploy --port-offset 100");

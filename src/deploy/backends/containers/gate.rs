@@ -126,7 +126,7 @@ pub(super) async fn start(
 
 /// Without a gate, the nodes may run only on a machine that no other person uses.
 fn refuse_if_shared(why: Text) -> Result<(), DeployError> {
-    match neighbours::home_of_other_person() {
+    match neighbours::home_of_other_person().or_else(neighbours::home_in_shared_windows) {
         Some(home) => Err(DockerError::OpenToOthers { home, why }.into()),
         None => Ok(()),
     }

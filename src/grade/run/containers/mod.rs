@@ -91,7 +91,8 @@ pub struct Containers {
     /// The folder with the data of all containers, if it is accessible.
     data: Option<PathBuf>,
     own: Option<OwnContainer>,
-    /// `None` if the engine's networks can get none.
+    networks: Networks,
+    /// `None` if no network needs one.
     filters: Option<Filters>,
     /// Whether builds may use BuildKit and any server.
     is_trusted: bool,
@@ -120,6 +121,7 @@ impl Containers {
         let data = root_of(&address).await;
         let first_builds = FirstBuilds::default();
         Ok(Containers {
+            networks: Networks::of(&engine).await,
             engine,
             program,
             first_builds,
@@ -138,14 +140,11 @@ impl Containers {
     /// For the projects of others. Unless they are trusted, an engine on which labrun cannot confine them is refused.
     pub async fn for_submissions(owner: &str, is_trusted: bool) -> Result<Containers, GradeError> {
         let mut found = Containers::find().await.map_err(GradeError::NoContainers)?;
-        match Networks::of(&found.engine).await {
-            Networks::Bridges => {
-                found.filters = Some(Filters::new(agent_image(owner)));
-                found.program.has_build_network = true;
-            }
-            Networks::OfPodman if !is_trusted => return Err(GradeError::Unconfined),
-            Networks::OfPodman | Networks::Hidden => {}
-        }
+        found.filters = match found.networks {
+            Networks::OfPodman | Networks::Hidden if is_trusted => None,
+            Networks::OfPodman => return Err(GradeError::Unconfined),
+            Networks::Bridges | Networks::Hidden => Some(Filters::new(agent_image(owner))),
+        };
         Ok(Containers { owner: owner.to_owned(), is_trusted, ..found })
     }
 
@@ -157,7 +156,7 @@ impl Containers {
         let outside = found.own.as_ref().and_then(|own| own.path_outside(project));
         let place = digest(outside.as_deref().unwrap_or(project).as_os_str().as_encoded_bytes());
         let owner = format!("check-{}", &place[..8]);
-        if Networks::of(&found.engine).await == Networks::Bridges {
+        if found.networks == Networks::Bridges {
             found.filters = Some(Filters::new(agent_image(&owner)));
         }
         Ok(Containers { label: Some(format!("{OWNER}={owner}")), owner, progress, ..found })

@@ -53,8 +53,6 @@ pub struct Program {
     config: Option<Arc<TempDir>>,
     /// Since version 23, `docker` needs a plugin for that.
     pub has_buildkit: bool,
-    /// Whether each project has a network for its builds.
-    pub has_build_network: bool,
 }
 
 impl Program {
@@ -76,7 +74,6 @@ impl Program {
                 shares_proxy: false,
                 config: config.clone(),
                 has_buildkit: false,
-                has_build_network: false,
             };
             if has_version(program.command()).await {
                 let mut help = program.clean("docker");
@@ -183,9 +180,9 @@ impl Program {
             command.args(names.filter(|name| is_proxy_variable(name)).map(|name| format!("--build-arg={name}")));
         }
         command.args(build.options());
-        if has_limits && self.has_build_network {
+        if has_limits && step.network.is_some() {
             // The last `--network` counts.
-            command.args(["--network", &self.network_of(build, subject)]);
+            command.args(["--network", step.network_for(build)]);
         }
         command.arg("--file").arg(build.dockerfile_path()).arg(&build.context);
         step.run_build(command).await
@@ -204,7 +201,7 @@ impl Program {
         file.write_all(dockerfile.as_bytes()).map_err(of_machine)?;
 
         let mut command = self.builder(&image(subject.name, build), true);
-        let network = Some(self.network_of(build, subject));
+        let network = Some(step.network_for(build).to_owned());
         command.args(Build { target: None, network, ..build.clone() }.options());
         command.arg("--file").arg(file.path()).arg(&build.context);
         step.run_build(command).await
@@ -220,14 +217,6 @@ impl Program {
         let mut command = self.clean("docker");
         command.arg("pull").args(platform.map(|platform| format!("--platform={platform}"))).args(["--", image]);
         step.run_build(command).await
-    }
-
-    /// The filtered network, or none.
-    fn network_of(&self, build: &Build, subject: &Subject<'_>) -> String {
-        if !self.has_build_network || build.network.as_deref() == Some("none") {
-            return "none".to_owned();
-        }
-        super::shield::build_network(subject.name)
     }
 
     /// The start of `docker build`. Only the legacy builder has limits.
@@ -290,9 +279,15 @@ impl Program {
 pub struct Step<'a> {
     pub limit: Duration,
     pub show: &'a (dyn Fn(&str) + Sync),
+    /// The filtered network for a build.
+    pub network: Option<&'a str>,
 }
 
 impl Step<'_> {
+    fn network_for(&self, build: &Build) -> &str {
+        self.network.filter(|_| build.network.as_deref() != Some("none")).unwrap_or("none")
+    }
+
     /// Returns the end of the output if the program fails.
     async fn run(self, command: Command) -> Result<Option<Vec<String>>, Failure> {
         let (status, lines) = within(self.limit, async { Process::start(command)?.follow(self.show).await }).await?;

@@ -48,7 +48,7 @@ impl Containers {
         std::fs::create_dir_all(&context).map_err(|error| Failure::Machine(Text::of(error)))?;
         let inline = Some(format!("FROM scratch\nUSER {NOT_BUILT}\nCMD [\"/none\"]\n"));
         let empty = Build { context, inline, platform: failed.platform.clone(), ..Build::default() };
-        let step = Step { limit: START_LIMIT, show: &|_| {} };
+        let step = Step { limit: START_LIMIT, show: &|_| {}, network: None };
         self.program.build(&empty, subject, self.label.as_deref(), step).await?;
         for service in compose["services"].as_object_mut().into_iter().flat_map(|all| all.values_mut()) {
             if service["image"] == image(subject.name, failed) {

@@ -22,7 +22,7 @@ pub enum Networks {
     /// Bridges on the user's machine that exist before their containers start, so that they can get a filter.
     Bridges,
     /// Those of Docker Desktop and of a rootless engine. One without a way out does not reach the user's machine. In any other,
-    /// a program of the engine forwards the connections, and no filter can tell which of them end on that machine.
+    /// a program of the engine forwards the connections, so only their destination tells whether they can end on that machine.
     Hidden,
     /// A bridge exists only while one of its containers runs.
     OfPodman,
@@ -38,15 +38,10 @@ impl Networks {
     }
 }
 
-/// The name of the network in which the legacy builder runs the steps of a project. BuildKit accepts no such network.
-pub fn build_network(project: &str) -> String {
-    format!("{project}-build")
-}
-
 impl Containers {
     /// Keeps the machine's other users from a project, and a submission from the machine. Its containers must not have started yet.
     pub(super) async fn shield_networks(&self, project: &str) -> Result<(), Text> {
-        let Some(filters) = &self.filters else { return Ok(()) };
+        let (Some(filters), Networks::Bridges) = (&self.filters, self.networks) else { return Ok(()) };
         filters.keep_others_out(&self.engine, project).await.map_err(Text::of)?;
         if self.is_for_author() {
             return Ok(());
@@ -55,14 +50,15 @@ impl Containers {
         filters.add(&self.engine, &networks, Allowed::Answers, labels(project)).await.map_err(Text::of)
     }
 
-    /// Creates the [`build_network`], and returns its id. After a failure, it is removed with the project.
+    /// Creates the filtered network in which the legacy builder runs the steps of a project, and returns its name. BuildKit
+    /// accepts no such network. After a failure, it is removed with the project.
     pub(super) async fn create_build_network(&self, project: &str) -> Result<Option<String>, Text> {
         let Some(filters) = &self.filters else { return Ok(None) };
         if self.is_for_author() {
             return Ok(None);
         }
         let docker = self.engine.docker();
-        let name = build_network(project);
+        let name = format!("{project}-build");
 
         // Behind a VPN, downloads hang without the engine's `mtu`, which applies only to its default network.
         let default = docker.inspect_network("bridge", None).await.ok();
@@ -77,9 +73,15 @@ impl Containers {
         let failed = self.engine.failed(text!("создать сеть {name}", "create the network {name}"));
         let id = docker.create_network(request).await.map_err(failed).map_err(Text::of)?.id;
 
-        let allowed = Allowed::Downloads { proxies: proxies().await };
-        filters.add(&self.engine, std::slice::from_ref(&id), allowed, labels(project)).await.map_err(Text::of)?;
-        Ok(Some(id))
+        let proxies = proxies().await;
+        let is_hidden = self.networks == Networks::Hidden;
+        let allowed = if is_hidden { Allowed::PublicWeb { proxies } } else { Allowed::Downloads { proxies } };
+        match filters.add(&self.engine, std::slice::from_ref(&id), allowed, labels(project)).await {
+            Ok(()) => Ok(Some(name)),
+            // The user cannot change the kernel of Docker Desktop, and many builds need no network.
+            Err(_) if is_hidden => docker.remove_network(&id).await.map(|()| None).map_err(Text::of),
+            Err(error) => Err(Text::of(error)),
+        }
     }
 }
 

@@ -52,14 +52,14 @@ impl Containers {
         }
         upload::allow_scripts(subject.root);
         let show = |line: &str| self.progress.output(line);
-        let step = Step { limit: subject.limit, show: &show };
+        let step = Step { limit: subject.limit, show: &show, network: None };
         let mut build_network = None;
         if !builds.is_empty() {
             build_network = self.create_build_network(subject.name).await.map_err(Failure::Machine)?;
         }
         for one in &builds {
             self.progress.stage(Stage::Build);
-            let build = self.build(one, subject, step, differences);
+            let build = self.build(one, subject, Step { network: build_network.as_deref(), ..step }, differences);
             let built = self.first_builds.run(&one.dockerfile_text(), Box::pin(build)).await;
             match built {
                 Err(Failure::Project(found))
@@ -71,9 +71,9 @@ impl Containers {
                 built => built?,
             }
         }
-        if let Some(id) = build_network {
+        if let Some(name) = build_network {
             // Its addresses may be those that the project asks for. If it stays, it is removed with the project.
-            let _ = self.engine.docker().remove_network(&id).await;
+            let _ = self.engine.docker().remove_network(&name).await;
         }
         if let Some(permit) = subject.permit {
             permit.after_build().await;

@@ -28,6 +28,8 @@ pub(super) struct Generator {
     limit: usize,
     /// A column for whose condition the variants lack the values. If they show no difference, that proves nothing.
     pub not_varied: Option<String>,
+    /// Whether both queries test the same columns with the same constants, in the same way.
+    pub has_same_tests: bool,
 }
 
 impl Generator {
@@ -48,10 +50,17 @@ impl Generator {
         Generator {
             values: columns::values(&schema, &of_model, &of_query),
             not_varied: columns::first_not_varied(&schema, &conditions),
+            has_same_tests: of_model.tests() == of_query.tests(),
             counts: counts.into_iter().collect(),
             limit: of_model.limits.iter().chain(&of_query.limits).copied().max().unwrap_or(0),
             schema,
         }
+    }
+
+    /// A text that is equal if two generators for the same model and database make the same variants.
+    pub fn signature(&self) -> String {
+        let tables: Vec<&str> = self.schema.tables.iter().map(|table| table.name.as_str()).collect();
+        format!("{:?}", (tables, &self.schema.views, &self.values, &self.counts, self.limit))
     }
 
     /// The columns of a table that an example shows.

@@ -42,4 +42,8 @@ impl Connect for Superuser<'_> {
         let session = self.dial.open_as(self.at, &login, TRY_LIMIT).await?;
         Ok(Box::new(StepSession { session, limit: self.limit }))
     }
+
+    async fn wait(&self, time: Duration) {
+        self.limit.reached_within(time).await;
+    }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrun_homework::rows::LARGEST;
+use labrun_homework::server::{StudentCopy, TimedOutput};
 use labrun_homework::task::{Finding, Model, Task};
 use labrun_homework::{headings, is_query};
 use labrun_lab::model::{SqlStep, Step};
@@ -41,9 +42,8 @@ pub(super) struct TaskStep<'a> {
 impl TaskStep<'_> {
     /// The result, unless no session can be opened for the file.
     pub async fn run(&self, written: &ModelQuery) -> Result<Result<ActionResult, Failure>, Trouble> {
-        let began = Instant::now();
-        let model = self.model(written).await?;
-        let statement_time = STATEMENT_TIME.max(began.elapsed() * TIMES_THE_MODEL);
+        let (model, time_of_model) = self.model(written).await?;
+        let statement_time = STATEMENT_TIME.max(time_of_model * TIMES_THE_MODEL);
 
         let known = self.known_run(statement_time);
         let is_first = known.is_none();
@@ -80,25 +80,40 @@ impl TaskStep<'_> {
         result.unless_unknown().map(|()| Ok(result.of_step()))
     }
 
-    /// Runs the instructor's query. Whatever goes wrong with it is no mistake of the student.
-    async fn model(&self, written: &ModelQuery) -> Result<Model, Trouble> {
+    /// The instructor's query, and the time that it has taken. Whatever goes wrong with it is no mistake of the student.
+    async fn model(&self, written: &ModelQuery) -> Result<(Model, Duration), Trouble> {
         let context = self.env.context();
         let text = expr::render(&written.run, &context)?;
         let no_value =
             || Err(text!("у одного из шаблонов в `model` нет значения", "a template in `model` has no value"));
         let options = written.options(&context).unwrap_or_else(no_value).map_err(Trouble::Unsupported)?;
-        if let Some(copy) = self.env.world.homework().and_then(|homework| homework.copy())
+        let copy = self.env.world.homework().and_then(|homework| homework.copy());
+        if let Some(copy) = copy
             && !is_query(&text)
         {
             copy.note_outside_change();
         }
 
+        let shared = copy.and_then(StudentCopy::shared);
+        let ran = match shared.and_then(|shared| shared.output_of(&text)) {
+            Some(known) => known,
+            None => Arc::new(self.run_model(&text).await?),
+        };
+        if let Some(shared) = shared {
+            shared.keep_output(&text, &ran);
+        }
+        let model = Model::new(&text, &ran.output, &options).map_err(Trouble::Unsupported)?;
+        Ok((model, ran.time))
+    }
+
+    async fn run_model(&self, text: &str) -> Result<TimedOutput, Trouble> {
+        let began = Instant::now();
         // It gets only a part of the step's time, because a step that ends without a result fails.
         let time = self.limit.time / 3;
         let login = Login { database: self.request.login.database.clone(), user: None, password: None };
         let answer = match self.env.world.dial().open_as(&self.request.at, &login, time.min(TRY_LIMIT)).await {
             Ok(session) => {
-                Failure::of(session.run_until(&text, LARGEST, Box::pin(self.limit.reached_within(time))).await, time)
+                Failure::of(session.run_until(text, LARGEST, Box::pin(self.limit.reached_within(time))).await, time)
             }
             Err(error) => Err(Failure::NotSent(error)),
         };
@@ -108,7 +123,7 @@ impl TaskStep<'_> {
             let is_invalid = failure.refusal().is_some_and(|(sqlstate, _)| sqlstate.starts_with("42"));
             if is_invalid { Trouble::Unsupported(why) } else { Trouble::Infra(why) }
         })?;
-        Model::new(&text, &output, &options).map_err(Trouble::Unsupported)
+        Ok(TimedOutput { output, time: began.elapsed() })
     }
 
     /// What is equal for steps that run a file in the same way. `None` if this step needs a run of its own.

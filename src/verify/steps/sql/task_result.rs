@@ -5,6 +5,7 @@ use labrun_homework::answers::Answer;
 use labrun_homework::nearest::introduced;
 use labrun_homework::rows::{KEPT, LARGEST, with_first_rows, written};
 use labrun_homework::task::{Finding, Task, Verdict};
+use labrun_homework::unread;
 use labrun_lab::results::{Comparison, ErrorCause, FileError, FilePart, ModelRows, Query, SqlFileResult, Statement};
 use labrun_lab::{Text, text};
 use labrun_observe::{Room, SqlOutput, table};
@@ -39,7 +40,7 @@ impl TaskResult<'_> {
         self.finding.as_ref().map(|finding| &finding.verdict)
     }
 
-    fn has_models_rows(&self) -> bool {
+    fn can_be_right(&self) -> bool {
         matches!(self.verdict(), Some(Verdict::Right | Verdict::Open(_)))
     }
 
@@ -49,7 +50,7 @@ impl TaskResult<'_> {
 
     /// Fails if the right query can be in what labrun has not run or kept.
     pub fn unless_unknown(&self) -> Result<(), Trouble> {
-        if self.has_models_rows() {
+        if self.can_be_right() {
             return Ok(());
         }
 
@@ -66,6 +67,16 @@ impl TaskResult<'_> {
             return Err(Trouble::Unsupported(text!(
                 "запросы в файле читают таблицу `{name}`, которая в лабораторной может называться иначе",
                 "the file's queries read the table `{name}`, which may have another name in the lab"
+            )));
+        }
+
+        let text = &self.step.request.statement;
+        if self.step.step.allow_text
+            && unread::has_query_for(self.task.model.query(), text, &self.run.answers, self.answer())
+        {
+            return Err(Trouble::Unsupported(text!(
+                "запрос для этой задачи стоит в комментарии или среди текста, поэтому он не выполнялся",
+                "the query for this task seems to stand in a comment or among other text, so it was not run"
             )));
         }
 
@@ -86,7 +97,7 @@ impl TaskResult<'_> {
             result.answer.columns.clone_from(&answer.query.columns);
             result.answer.count = answer.query.count;
         }
-        if self.is_read() && self.has_models_rows() {
+        if self.is_read() && self.can_be_right() {
             result.answer.rows = self.answer().map_or_default(|answer| with_first_rows(&answer.query, KEPT).rows);
             result.answer.first = result.answer.rows.iter().flatten().next().cloned().unwrap_or_default();
             super::note_omitted_rows(&mut result.answer);
@@ -106,7 +117,7 @@ impl TaskResult<'_> {
         }
 
         let caveat = match &self.run.results.interruption {
-            Some(failure) if !self.has_models_rows() => failure.caveat(step, &request.statement),
+            Some(failure) if !self.can_be_right() => failure.caveat(step, &request.statement),
             _ => None,
         };
         ActionResult { observation, unmet: self.unmet(), caveat, answer: None, reply: self.reply() }
@@ -140,7 +151,7 @@ impl TaskResult<'_> {
 
     /// Whether an error of the file can be why this task has no right query.
     fn can_matter(&self, error: &FileError) -> bool {
-        if self.has_models_rows() {
+        if self.can_be_right() {
             return false;
         }
         if self.run.answers.all.is_empty() || error.cause == Some(ErrorCause::Extension) {
@@ -210,7 +221,7 @@ impl TaskResult<'_> {
     }
 
     fn reply(&self) -> Reply {
-        if self.has_models_rows() {
+        if self.can_be_right() {
             return Reply::OwnText;
         }
 

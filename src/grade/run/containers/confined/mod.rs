@@ -29,6 +29,7 @@ use super::build::Build;
 use super::differences::Differences;
 use super::failed_build::FailedBuild;
 use super::program::Step;
+use super::shield::Networks;
 use super::{Containers, Failure, REPOSITORY, Subject};
 use obstacle::{Obstacle, Reason};
 use rewrite::{Image, rewrite};
@@ -80,10 +81,10 @@ impl Containers {
 
         let text = script.text().map_err(stopped)?;
         let Some(failed) = self.program.build_rewritten(build, &text, subject, step).await? else { return Ok(()) };
-        if !self.program.has_build_network && failed.is_at_command() {
+        if step.network.is_none() && failed.is_at_command() {
             return Err(Failure::Unconfined(with_trust_advice(&text!(
-                "образ не собирается без сети, а с Docker Desktop и с движком без root сеть сборки ведёт и на ваш компьютер",
-                "the image cannot be built without a network, and with Docker Desktop or a rootless engine, that network also leads to your computer"
+                "образ не собирается без сети, а этот движок не позволяет закрыть от сборки ваш компьютер",
+                "the image cannot be built without a network, and this engine does not let labrun keep a build from your computer"
             ))));
         }
         if may_be_due_to_rewriting(&failed, &script) {
@@ -93,7 +94,14 @@ impl Containers {
             )));
         }
         let line = script.step(failed.last_step).map(|line| line.origin);
-        Err(failed.explained_at(line, build, subject))
+        let is_filtered_download = self.networks == Networks::Hidden && failed.is_at_command();
+        Err(match failed.explained_at(line, build, subject) {
+            Failure::Machine(why) if is_filtered_download => Failure::Machine(with_trust_advice(&text!(
+                "{why}; на этом движке сборке доступны только публичные веб-серверы",
+                "{why}; on this engine, a build reaches only public web servers"
+            ))),
+            failure => failure,
+        })
     }
 
     async fn platform(&self) -> String {
