@@ -1,6 +1,7 @@
 //! The queries of a student's file, each with its rows. The file runs once, and all tasks look for their rows here.
 
 use std::collections::HashSet;
+use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 
 use labrun_lab::results::{ErrorCause, Query};
@@ -104,6 +105,8 @@ pub struct Answers {
     /// Whether it has more queries than are kept.
     pub has_more: bool,
     changes: Vec<Change>,
+    /// The lines of the other statements that have succeeded, and that can contain a query.
+    pub(crate) lines_of_commands: Vec<RangeInclusive<usize>>,
     /// The changes for which the role lacked the rights.
     refused: Vec<Change>,
     /// The number of changes before the transaction that is open.
@@ -152,6 +155,9 @@ impl Answers {
 
     /// Notes another statement that has succeeded. `tag` is what the server calls it.
     pub fn add_command(&mut self, statement: &Statement, tag: &str) {
+        if statement.written().to_lowercase().contains("select") && self.lines_of_commands.len() < MAX_ITEMS {
+            self.lines_of_commands.push(statement.first_line()..=statement.last_line());
+        }
         match tag {
             "BEGIN" | "START TRANSACTION" => self.committed = self.committed.or(Some(self.changes.len())),
             "COMMIT" => self.committed = None,

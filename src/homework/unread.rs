@@ -10,8 +10,11 @@ const LEAST_COMMON: f64 = 0.4;
 /// How much more that must be than for the query that has run. Otherwise the text is only an earlier try.
 const LEAD: f64 = 0.15;
 
-/// Whether a line belongs to a query that has run. `follows_semicolon` is whether the code above it ends with one.
+/// Whether a line belongs to a statement that has run. `follows_semicolon` is whether the code above it ends with one.
 fn has_run(answers: &Answers, line: usize, follows_semicolon: bool) -> bool {
+    if answers.lines_of_commands.iter().any(|lines| lines.contains(&line)) {
+        return true;
+    }
     answers.all.iter().any(|answer| {
         // A quote or a parenthesis that is never closed makes the queries below it a part of one that fails.
         let is_swallowed = answer.query.error.is_some() && follows_semicolon && answer.query.line < line;
