@@ -86,7 +86,8 @@ impl World {
 
         let end = self.wal.end(point);
         let is_confirmed = server.senders.iter().any(|it| it.flushed >= end && self.may_confirm(primary, it.to));
-        (self.is_strict() && !is_confirmed).then(|| format!("no site that {setting} allows has the commit at {end}"))
+        let must_be_confirmed = self.is_strict() && self.ledger.have_commits_waited;
+        (must_be_confirmed && !is_confirmed).then(|| format!("no site that {setting} allows has the commit at {end}"))
     }
 
     /// For a cluster without faults, whose sync key has the right number of standbys.
