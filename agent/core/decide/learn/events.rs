@@ -334,7 +334,12 @@ impl View {
 
 /// The properties of a leader that matter for a standby that wants to stream from it.
 fn leader_state(cluster: &Cluster) -> impl PartialEq + use<> {
-    let data = cluster.leader_member().map(|m| (m.data.state.clone(), m.data.role.clone(), m.data.timeline));
+    let data = cluster.leader_member().map(|member| {
+        let data = &member.data;
+        // That its promotion has begun changes nothing yet.
+        let role = if data.is_being_promoted() { MemberRole::Replica.as_str() } else { &data.role };
+        (data.state.clone(), role.to_owned(), data.timeline)
+    });
     (cluster.leader.clone(), data)
 }
 

@@ -80,7 +80,7 @@ fn has_stepped_down(view: &View, leader: &Call) -> bool {
         return false;
     }
 
-    let roles = [MemberRole::Demoted, MemberRole::Replica].map(MemberRole::as_str);
+    let roles = [MemberRole::Demoted, MemberRole::Replica, MemberRole::Promoted].map(MemberRole::as_str);
     // At another address, it may be another node with that name.
     let member = cluster.members.get(&leader.name).filter(|member| member.data.api_url == leader.api_url);
     member.is_some_and(|member| roles.contains(&member.data.role.as_str()))

@@ -19,7 +19,9 @@ pub fn names(view: &View) -> String {
     let former = view.pg.server.as_ref().map(|server| setting::promise(&server.sync_names).of).unwrap_or_default();
     let known = members().map(|member| &member.name).chain(former.iter()).map(String::as_str);
     let usable = known.filter(|name| !excluded.contains(name) && senders::objection(view, name).is_none());
-    let usable = usable.filter(|name| cross_site::allows(view, site_of(view, name)));
+    // A mere preference for a site is no reason to keep commits waiting.
+    let is_exclusive = view.settings.cross_site.is_exclusive();
+    let usable = usable.filter(|name| !is_exclusive || cross_site::allows(view, site_of(view, name)));
     setting::any_of(&Promise { count: 1, of: usable.chain([NOBODY]).collect() })
 }
 
@@ -37,5 +39,25 @@ pub fn status_note(view: &View, cluster: &Cluster) -> &'static str {
     match is_on(view) && cluster.sync().standbys.is_empty() {
         true => "; there is no synchronous standby, and commits wait for one (synchronous_mode_strict)",
         false => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::CrossSite;
+    use crate::decide::testing::*;
+
+    #[test]
+    fn only_an_exclusive_setting_drops_a_standby_whose_site_is_unknown() {
+        let mut view = primary();
+        view.settings.sync_mode = SyncMode::On { strict: true };
+        set_site(&mut view, "pg1", Some("a"));
+        view.dcs.cluster.as_mut().unwrap().members.shift_remove("pg2");
+
+        view.settings.cross_site = CrossSite::PreferRemote;
+        assert_eq!(names(&view), format!("ANY 1 ({NOBODY},pg2)"));
+        view.settings.cross_site = CrossSite::RemoteOnly;
+        assert_eq!(names(&view), format!("ANY 1 ({NOBODY})"));
     }
 }
