@@ -93,7 +93,6 @@ pub fn members(scope: &str, cluster: &Cluster, style: Style) -> String {
     let mut sorted = Vec::from_iter(cluster.members.values());
     sorted.sort_by_key(|member| &member.name);
     let sites: BTreeSet<_> = sorted.iter().map(|member| member.data.site.as_deref()).collect();
-    sorted.retain(|member| style.site.is_none() || member.data.site.as_deref() == style.site);
     let addresses = Vec::from_iter(sorted.iter().filter_map(|member| member.data.address()));
     let hosts = BTreeSet::from_iter(addresses.iter().map(|(host, _)| host));
     let shows_ports = hosts.len() < addresses.len() || addresses.iter().any(|(_, port)| *port != 5432);
@@ -116,10 +115,13 @@ pub fn members(scope: &str, cluster: &Cluster, style: Style) -> String {
         Some(Some(site)) if sites.len() == 1 => format!("Site: {site}, "),
         _ => String::new(),
     };
+    // The lists of all sites have the same columns.
+    let wanted_site = style.site.map(|site| cell(site, style.format));
+    let listed = rows.iter().filter(|row| wanted_site.is_none() || row[SITE] == wanted_site);
     let table = Rows {
         title: terminal::one_line(&format!("{common_site}Cluster: {scope} ({identifier})")),
         columns: shown.iter().map(name).collect(),
-        rows: rows.iter().map(|row| shown.iter().map(|at| row[*at].clone()).collect()).collect(),
+        rows: listed.map(|row| shown.iter().map(|at| row[*at].clone()).collect()).collect(),
     };
     table.shown(style.format, "\t") + &if is_pretty { notes(cluster) } else { String::new() }
 }

@@ -169,7 +169,9 @@ mod tests {
     fn payloads_equal_the_captured_ones() {
         let mut view = primary();
         view.pg.server.as_mut().unwrap().written = Lsn(50331840);
-        let golden: Vec<_> = include_str!("../../../tests/golden/members.txt").lines().collect();
+        let golden =
+            include_str!("../../../tests/golden/members.txt").replace("4.1.5", crate::cluster::PATRONI_VERSION);
+        let golden: Vec<_> = golden.lines().collect();
         let json = member(&view).to_json();
         assert!(golden.contains(&json.as_str()), "{json}");
         let mut view = replica();
