@@ -52,6 +52,16 @@ pub struct HandedIn {
 struct Contents(HashMap<PathBuf, Content>);
 
 impl Contents {
+    /// A file with only comments is usually a blank form. But if there is no other SQL, its queries are the student's work.
+    fn new(mut all: HashMap<PathBuf, Content>) -> Contents {
+        if !all.values().any(|content| content.has_sql && content.origin != Origin::NoWork) {
+            for content in all.values_mut().filter(|content| content.is_commented_out) {
+                (content.origin, content.has_sql) = (Origin::Own, true);
+            }
+        }
+        Contents(all)
+    }
+
     fn digest(&self, file: &Path) -> Option<u64> {
         self.0.get(file).map(|content| content.digest)
     }
@@ -156,7 +166,7 @@ impl Supplied {
     /// Looks for one file for each wanted path.
     fn find_each(&self, parts: &[(PathBuf, u64)], handout: &Handout) -> HandedIn {
         let all = parts.iter().flat_map(|(part, _)| files(part));
-        let contents = Contents(all.map(|file| (file.clone(), handout.compare(&file))).collect());
+        let contents = Contents::new(all.map(|file| (file.clone(), handout.compare(&file))).collect());
         let mut found = Vec::from_iter(parts.iter().map(|(part, order)| (*order, self.in_part(part, &contents))));
         found.sort_by_key(|(order, it)| (!it.files.is_empty() || !it.doubts.is_empty(), *order, it.files.len()));
         let Some((last, mut best)) = found.pop() else {
@@ -400,6 +410,13 @@ mod tests {
             assert_eq!(taken(wanted, handed_in), handed_in);
         }
         assert_eq!(taken("a.sql", "old/a.sql, a.sql, b.sql"), "a.sql");
+    }
+
+    #[test]
+    fn queries_in_comments_count_only_if_there_are_no_others() {
+        assert_eq!(taken("a.sql", "b.sql=--SELECT a\n--FROM t"), "b.sql");
+        assert_eq!(taken("a.sql", "b.sql=-- Select a from t, c.sql=SELECT a FROM t"), "c.sql");
+        assert_eq!(taken("a.sql", "b.sql=-- Write your queries here"), "-");
     }
 
     #[test]

@@ -45,6 +45,8 @@ pub struct Content {
     pub is_text: bool,
     /// Whether it seems to have a statement of SQL.
     pub has_sql: bool,
+    /// Whether it is no file of the lab, and has only comments, with a query among them.
+    pub is_commented_out: bool,
 }
 
 /// The files of the lab.
@@ -112,6 +114,11 @@ impl Handout {
             Origin::Own
         };
         let has_sql = text.as_ref().zip(STATEMENT.as_ref()).is_some_and(|(text, pattern)| pattern.is_match(text));
-        Content { origin, digest: own.digest, is_text: text.is_some(), has_sql }
+        let has_query =
+            |text: &String| text.to_lowercase().split_once("select").is_some_and(|(_, rest)| rest.contains("from"));
+        let is_commented_out = own.lines.is_empty()
+            && text.as_ref().is_some_and(has_query)
+            && self.0.iter().all(|given| given.digest != own.digest);
+        Content { origin, digest: own.digest, is_text: text.is_some(), has_sql, is_commented_out }
     }
 }
