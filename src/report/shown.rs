@@ -7,6 +7,7 @@ use super::evidence::Evidence;
 use super::markdown::{code, escape, fence, printable};
 use super::words::Words;
 use labrun_lab::entry_points::MAIN;
+use labrun_lab::model::Lang;
 use labrun_lab::results::{ExecResult, MemberView, Pool, ProxyState, ServerView, SqlResult};
 use labrun_record::texts::without_error_page;
 use labrun_record::{Fact, Source, SqlStage, Verdict};
@@ -102,10 +103,12 @@ pub fn request(fact: &Fact) -> Option<String> {
 }
 
 /// The Markdown below the caption of an observation: a table, or the request and an excerpt.
-pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
+pub fn observation(fact: &Fact, evidence: &Evidence, lang: Lang) -> String {
     let words = evidence.words();
     let has_passed = commands::step_of(fact, evidence.run()).is_none_or(|step| step.verdict == Verdict::Pass);
     let table = match &fact.source {
+        // The fact's own text has everything that labrun saw. It is in English, so a Russian report leaves it to the evidence.
+        _ if !has_passed && lang == Lang::En => None,
         // There is nothing to show but what was done.
         Source::Fault { fault, .. } if has_passed && ["stop", "kill", "start", "restart"].contains(&fault.as_str()) => {
             Some(String::new())

@@ -67,8 +67,15 @@ fn both_reports_have_the_same_structure() {
         let [ru, en] = LANGS.map(|lang| read::page(&report(&run, lang).markdown));
         let shape = |page: &Page| {
             let levels: Vec<u8> = page.headings.iter().map(|(level, _)| *level).collect();
-            let languages: Vec<String> = page.fences.iter().map(|(language, _)| language.clone()).collect();
-            (levels, languages, page.tables.clone(), page.images.len(), page.anchors.clone())
+            let mut languages: Vec<String> = page.fences.iter().map(|(language, _)| language.clone()).collect();
+            let mut tables = page.tables.clone();
+            let blocks = languages.len() + tables.len();
+            // For a failed step, the English report has labrun's whole text where the Russian one has a table.
+            if name != "passed" {
+                languages.retain(|language| language != "text");
+                tables.clear();
+            }
+            (levels, languages, tables, blocks, page.images.len(), page.anchors.clone())
         };
         assert_eq!(shape(&ru), shape(&en), "{name}");
     }

@@ -145,7 +145,9 @@ impl Artist {
         let mut facts: Vec<&Fact> = steps.filter_map(|(_, facts)| facts.first().copied()).collect();
         // A text that chooses several steps has its own sentence about a fault.
         if facts.len() > 1 {
-            facts.retain(|fact| self.entry(fact).is_some() || !shown::observation(fact, &self.evidence).is_empty());
+            facts.retain(|fact| {
+                self.entry(fact).is_some() || !shown::observation(fact, &self.evidence, self.lang).is_empty()
+            });
         }
         self.window(scope, &format!("{}-{}-{}", scope.part, scope.check, names.join("-")), &facts)
     }
@@ -240,7 +242,7 @@ impl Artist {
             }
             _ => self.node_and_role(fact),
         };
-        let (title, body) = (self.step_title(fact), shown::observation(fact, &self.evidence));
+        let (title, body) = (self.step_title(fact), shown::observation(fact, &self.evidence, self.lang));
         let link = link(&reference(&fact.id));
         if body.is_empty() {
             let sentence = title.map_or_else(|| format!("{place}."), |title| format!("{title} ({place})."));

@@ -54,7 +54,7 @@ impl Artist {
             return None;
         }
         let title = self.step_title(fact).map(|title| format!("*{}.* ", markdown::escape(title.trim_end_matches('.'))));
-        let output = || shown::observation(fact, &self.evidence) + "\n";
+        let output = || shown::observation(fact, &self.evidence, self.lang) + "\n";
         let text = match &fact.source {
             Source::Fault { .. } => paragraph(&sentences::fault(step, fact, &self.evidence)?, fact),
             Source::Workload { .. } => match sentences::start(fact, &self.evidence) {
