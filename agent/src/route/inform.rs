@@ -22,7 +22,7 @@ const LIST_AGE: Duration = Duration::from_secs(1);
 /// What wakes the loop.
 pub enum Event {
     /// The cluster's keys have changed, or cannot be read.
-    View(View),
+    View(Box<View>),
     /// A health check of this round has ended.
     Checked { round: u64, server: Box<Server>, answer: Answer },
     /// A server was asked who it is.
@@ -35,7 +35,7 @@ pub enum Event {
 pub async fn forward(mut views: watch::Receiver<View>, events: Sender<Event>) {
     while views.changed().await.is_ok() {
         let view = views.borrow_and_update().clone();
-        let _ = events.send(Event::View(view)).await;
+        let _ = events.send(Event::View(Box::new(view))).await;
     }
 }
 
@@ -121,10 +121,10 @@ impl Informer {
     /// Returns whether the next round is due at once.
     async fn handle(&mut self, event: Event) -> bool {
         match event {
-            Event::View(view) if view == *self.router.view() => false,
+            Event::View(view) if *view == *self.router.view() => false,
             Event::View(view) => {
                 view.iter().for_each(|keys| self.members.see(keys));
-                self.router.see(view, clock::now());
+                self.router.see(*view, clock::now());
                 self.servers = None;
                 true
             }

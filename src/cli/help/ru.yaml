@@ -141,8 +141,8 @@
   "Прибавить N к каждому опубликованному порту [по умолчанию: как при развёртывании, иначе 0; если порты заняты, `run` выберет свободные]"
 "Do not publish any ports":
   "Не публиковать порты"
-"Publish the ports of a deployment that was started with --no-publish":
-  "Опубликовать порты развёртывания, запущенного с --no-publish"
+"Publish the ports after --no-publish, or on a computer whose other users could connect to them":
+  "Опубликовать порты после --no-publish или на компьютере, где к ним могли бы подключиться другие пользователи"
 "Publish ports on this address of the Docker host. A remote Docker host needs it: 0.0.0.0, or one of the host's addresses. Everyone who can reach the address can log in to the lab's servers, because the lab's passwords are not secret [default: as deployed, or 127.0.0.1]":
   "Публиковать порты на этом адресе хоста Docker. Для удалённого хоста он обязателен: 0.0.0.0 или один из адресов хоста. Пароли лабораторной не секретны, поэтому войти на её серверы сможет каждый, кому доступен адрес [по умолчанию: как при развёртывании, иначе 127.0.0.1]"
 "The user that runs the nodes if labrun runs as root [default: postgres, or nobody if there is no such user]":
