@@ -164,7 +164,8 @@ fn run(mut command: Command) -> CommandResult {
 pub fn no_marker_leaves() {
     with_base_images();
     let sandbox = Sandbox::new();
-    let parts: [(&str, fn(&Sandbox)); 4] = [
+    type Part = fn(&Sandbox);
+    let parts: [(&str, Part); 4] = [
         ("project", of_a_project),
         ("image", of_an_image),
         ("cluster", |_| of_a_cluster()),
