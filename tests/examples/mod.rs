@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Examples that are no labs, by their page and their first key. Any other example must be valid.
-const OTHER_FORMATS: [(&str, &str); 12] = [
+const OTHER_FORMATS: [(&str, &str); 13] = [
     ("LR0705.md", "bootstrap"),
     ("LR0711.md", "ETCD_LISTEN_CLIENT_URLS"),
     ("authors.md", "port"),
@@ -18,6 +18,7 @@ const OTHER_FORMATS: [(&str, &str); 12] = [
     ("projects.md", "services"),
     ("configuration.md", "postgresql"),
     ("route.md", "haproxy"),
+    ("sites.md", "site"),
     ("stores.md", "zookeeper"),
     ("stores.md", "etcd3"),
     ("attach.md", "patroni_file"),
