@@ -50,6 +50,11 @@ fn unread_queries(file: &str, answers: &Answers) -> Vec<String> {
     pieces
 }
 
+/// Whether a file without statements has something like a query in its comments.
+pub fn mentions_query(file: &str) -> bool {
+    file.to_lowercase().split_once("select").is_some_and(|(_, rest)| rest.contains("from"))
+}
+
 /// Whether the file has such a query that is more like the model than the `nearest` one that has run.
 pub fn has_query_for(model: &Query, file: &str, answers: &Answers, nearest: Option<&Answer>) -> bool {
     let of_nearest = nearest.map_or(0.0, |answer| common_words(&answers.whole_text(answer), &model.text));

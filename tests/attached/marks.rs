@@ -8,12 +8,13 @@ use super::class::lab_with;
 use super::review::{Marks, hand_in};
 use super::services::write;
 
-pub const TESTS: [super::Test; 4] = [
+pub const TESTS: [super::Test; 5] = [
     (
         "marks::other_data_shows_30_hidden_mistakes_and_no_right_query",
         other_data_shows_30_hidden_mistakes_and_no_right_query,
     ),
     ("marks::a_zero_is_final_only_with_a_mistake_in_the_query", a_zero_is_final_only_with_a_mistake_in_the_query),
+    ("marks::a_file_that_is_commented_out_is_open", a_file_that_is_commented_out_is_open),
     ("marks::the_lab_can_settle_each_kind", the_lab_can_settle_each_kind),
     ("marks::a_check_says_what_the_instructor_will_decide", a_check_says_what_the_instructor_will_decide),
 ];
@@ -106,6 +107,12 @@ fn a_zero_is_final_only_with_a_mistake_in_the_query() {
     ] {
         assert!(decisions.get(students).is_some_and(|title| title.contains(words)), "{students}: {decisions:#?}");
     }
+}
+
+fn a_file_that_is_commented_out_is_open() {
+    let (project, root) = lab_with(SCHEMA, &[CITIES], "");
+    write(&root.join("all"), &[("blank/solution.sql", "-- Task 1\n"), ("hidden/own.sql", &format!("-- {CITIES}\n"))]);
+    Marks::grade(&project, &root).are(json!({"blank": 0, "hidden": null}));
 }
 
 fn the_lab_can_settle_each_kind() {

@@ -6,6 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::sync::LazyLock;
 
+use labrun_homework::unread;
 use labrun_lab::encoding;
 use regex::Regex;
 
@@ -114,10 +115,8 @@ impl Handout {
             Origin::Own
         };
         let has_sql = text.as_ref().zip(STATEMENT.as_ref()).is_some_and(|(text, pattern)| pattern.is_match(text));
-        let has_query =
-            |text: &String| text.to_lowercase().split_once("select").is_some_and(|(_, rest)| rest.contains("from"));
         let is_commented_out = own.lines.is_empty()
-            && text.as_ref().is_some_and(has_query)
+            && text.as_deref().is_some_and(unread::mentions_query)
             && self.0.iter().all(|given| given.digest != own.digest);
         Content { origin, digest: own.digest, is_text: text.is_some(), has_sql, is_commented_out }
     }

@@ -6,6 +6,7 @@ use super::super::target::{self, Target};
 use super::super::{StepEnv, Trouble, bounded};
 use crate::Observation;
 use labrun_homework::script::Script;
+use labrun_homework::unread;
 use labrun_lab::model::{Action, SqlStep};
 use labrun_lab::{expr, text};
 use labrun_observe::sql::Login;
@@ -32,6 +33,12 @@ pub(crate) struct Request {
 fn handed_in(path: &str, env: &StepEnv<'_>) -> Result<String, Trouble> {
     match env.world.deployment().plan.project.iter().find(|file| file.path == path) {
         Some(file) if Script::new(&file.content).next().is_none() => {
+            if unread::mentions_query(&file.content) {
+                return Err(Trouble::Unsupported(text!(
+                    "все запросы в файле {path} стоят в комментариях, поэтому они не выполнялись",
+                    "all queries of the file {path} stand in a comment, so they were not run"
+                )));
+            }
             Err(Trouble::Absent(text!("в файле {path} нет ни одного запроса", "the file {path} has no statements")))
         }
         Some(file) => Ok(file.content.clone()),
