@@ -47,8 +47,8 @@ impl CrossSite {
         }
     }
 
-    /// The value in a dynamic configuration. Whoever has misspelt it wanted something else than `any`, so it then counts
-    /// as `prefer_remote`, which puts commits on a second site and does not wait for one.
+    /// The value in a dynamic configuration. An invalid value was hardly meant as `any`, so it counts as `prefer_remote`,
+    /// which uses a second site if one is available.
     pub fn written_in(dynamic: &Map<String, Value>) -> CrossSite {
         match dynamic.get(KEY) {
             None | Some(Value::Null) => CrossSite::Any,

@@ -32,7 +32,7 @@ fn suitability(cluster: &Cluster, request: Option<&Failover>, site: Option<&str>
     let is_current = site.is_some() && site == cluster.current_site();
     match request.and_then(Failover::target_site) {
         Some(target) if site == Some(target) => Suitability::Wanted,
-        // Whoever moves the leader to another site may be about to switch this one off.
+        // An operator who moves the leader away from a site may be about to shut that site down.
         Some(_) if is_current => Suitability::Unwanted,
         None if is_current => Suitability::Wanted,
         _ => Suitability::Neutral,
