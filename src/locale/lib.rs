@@ -4,6 +4,7 @@
 //! displayed: the user's, which the command line chooses once with [`set`], or that of a page, with [`within`]. Tests get
 //! English.
 
+pub mod encoding;
 mod stored;
 mod text;
 
