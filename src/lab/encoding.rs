@@ -1,58 +1,47 @@
-//! The encodings in which editors and spreadsheets save the files that people write.
+//! The text of an SQL file, which can name its code page, or be joined from files in two encodings.
 
-use encoding_rs::{Encoding, IBM866, UTF_8, WINDOWS_1251, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8};
+use labrun_locale::encoding::{Decoded, decode};
 
-/// The most likely encoding: the one that a byte order mark names, UTF-8, or a code page of Windows.
-pub fn detect(bytes: &[u8]) -> &'static Encoding {
-    if let Some((encoding, _)) = Encoding::for_bom(bytes) {
-        return encoding;
+/// Reads an SQL file. Its `client_encoding` counts only if it is not Unicode, because an editor may have converted it since.
+pub fn decode_sql(bytes: &[u8]) -> Decoded {
+    if Encoding::for_bom(bytes).is_some() || str::from_utf8(bytes).is_ok() {
+        return decode(bytes);
     }
-    if std::str::from_utf8(bytes).is_ok() {
-        return UTF_8;
+
+    let declared = client_encoding(&String::from_utf8_lossy(bytes));
+    if lines(bytes).any(is_surely_utf8) {
+        return decode_mixed(bytes, declared);
     }
-    // Cyrillic words consist of such bytes. In Latin words, they are single letters with accents.
-    let pairs = |is_it: fn(u8, u8) -> bool| bytes.windows(2).filter(|pair| is_it(pair[0], pair[1])).count();
-    let adjacent = pairs(|first, second| !first.is_ascii() && !second.is_ascii());
-    let in_latin_words = pairs(|first, second| first.max(second) >= 0xc0 && first.min(second).is_ascii_alphabetic());
-    // A letter such as 'Ж' can stand alone. A Western text that has `à` also has accents inside words.
-    let has_lone_letters = in_latin_words == 0 && bytes.iter().any(|byte| *byte >= 0xc0);
-    if adjacent <= in_latin_words && !has_lone_letters {
-        return WINDOWS_1252;
+    match declared {
+        Some(encoding) => Decoded { text: encoding.decode(bytes).0.into_owned(), encoding },
+        None => decode(bytes),
     }
-    // The console of Russian Windows has code page 866. Its most frequent letters are rare signs in Windows-1251.
-    let count = |is_it: fn(&&u8) -> bool| bytes.iter().filter(is_it).count();
-    let rare_signs = count(|byte| matches!(byte, 0xa1..=0xa7 | 0xa9 | 0xac..=0xae));
-    let frames = count(|byte| matches!(byte, 0xc0..=0xdf | 0xf2..));
-    if rare_signs > frames { IBM866 } else { WINDOWS_1251 }
 }
 
-/// The text without a byte order mark.
-pub fn decode(bytes: &[u8]) -> String {
-    detect(bytes).decode(bytes).0.into_owned()
+fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split_inclusive(|byte| *byte == b'\n')
 }
 
-/// The same for an SQL file, which can name its code page. An editor may have saved it as Unicode since.
-pub fn decode_sql(bytes: &[u8]) -> String {
-    let likely = detect(bytes);
-    let declared = if likely.is_single_byte() { client_encoding(&String::from_utf8_lossy(bytes)) } else { None };
-    if likely.is_single_byte()
-        && let Some(text) = decode_mixed(bytes, declared)
-    {
-        return text;
+/// A short word in a code page can be one character of UTF-8 by chance, so it takes three letters.
+fn is_surely_utf8(line: &[u8]) -> bool {
+    let Ok(line) = str::from_utf8(line) else { return false };
+    line.chars().filter(|c| !c.is_ascii() && c.is_alphabetic()).count() > 2
+}
+
+/// Reads a file that has lines in UTF-8 beside lines in a code page. Its encoding is that code page.
+fn decode_mixed(bytes: &[u8], declared: Option<&'static Encoding>) -> Decoded {
+    let in_code_page: Vec<u8> = lines(bytes).filter(|line| str::from_utf8(line).is_err()).flatten().copied().collect();
+    let encoding = declared.unwrap_or_else(|| decode(&in_code_page).encoding);
+
+    let mut text = String::new();
+    for line in lines(bytes) {
+        match str::from_utf8(line) {
+            Ok(line) => text.push_str(line),
+            Err(_) => text.push_str(&encoding.decode(line).0),
+        }
     }
-    declared.unwrap_or(likely).decode(bytes).0.into_owned()
-}
-
-/// The text of a file that has lines in UTF-8 beside lines in a code page, as after joining two files.
-fn decode_mixed(bytes: &[u8], declared: Option<&'static Encoding>) -> Option<String> {
-    let lines = || bytes.split_inclusive(|byte| *byte == b'\n');
-    // A short word in a code page can be one character of UTF-8 by chance.
-    let is_unicode = |line: &str| line.chars().filter(|c| !c.is_ascii() && c.is_alphabetic()).count() > 2;
-    lines().find(|line| str::from_utf8(line).is_ok_and(is_unicode))?;
-
-    let page = declared
-        .unwrap_or_else(|| detect(&Vec::from_iter(lines().filter(|line| str::from_utf8(line).is_err())).concat()));
-    Some(lines().map(|line| str::from_utf8(line).map_or_else(|_| page.decode(line).0, Into::into)).collect())
+    Decoded { text, encoding }
 }
 
 fn client_encoding(script: &str) -> Option<&'static Encoding> {
@@ -71,38 +60,32 @@ fn client_encoding(script: &str) -> Option<&'static Encoding> {
 
 #[cfg(test)]
 mod tests {
+    use encoding_rs::{KOI8_R, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
+
     use super::*;
 
     #[test]
     fn an_sql_file_can_name_its_code_page() {
-        for (page, text) in [
-            (WINDOWS_1251, "SELECT 'Ж', 'М'"),
-            (WINDOWS_1251, "SET client_encoding = 'UTF8'; -- да"),
+        for (encoding, text) in [
+            (WINDOWS_1251, "SELECT 'причина: лидер остановлен'"),
+            (WINDOWS_1251, "SET client_encoding = 'UTF8'; -- причина: лидер остановлен"),
             (WINDOWS_1252, "SET client_encoding = 'LATIN1'; SELECT 'à'"),
-            (encoding_rs::WINDOWS_1250, "set client_encoding to win1250; SELECT 'Łódź'"),
-            (encoding_rs::KOI8_R, "\\encoding KOI8R\nSELECT 'да'"),
+            (WINDOWS_1250, "set client_encoding to win1250; SELECT 'Łódź'"),
+            (KOI8_R, "\\encoding KOI8R\nSELECT 'да'"),
             (UTF_8, "SET client_encoding = 'WIN1251'; SELECT 'да'"),
         ] {
-            assert_eq!(decode_sql(&page.encode(text).0), text);
+            assert_eq!(decode_sql(&encoding.encode(text).0), Decoded { text: text.to_owned(), encoding });
         }
     }
 
     #[test]
     fn a_comment_in_a_code_page_does_not_garble_the_queries() {
-        assert_eq!(decode_sql(&[b"-- \xe4\xe0\n", "SELECT 'Омск'".as_bytes()].concat()), "-- да\nSELECT 'Омск'");
-        assert_eq!(decode_sql(&WINDOWS_1251.encode("-- да\n'Её'").0), "-- да\n'Её'");
-    }
+        let (comment, query) = ("-- причина: лидер остановлен\n", "SELECT 'Омск'");
+        let joined = decode_sql(&[&*WINDOWS_1251.encode(comment).0, query.as_bytes()].concat());
+        assert_eq!(joined, Decoded { text: format!("{comment}{query}"), encoding: WINDOWS_1251 });
 
-    #[test]
-    fn texts_of_windows_are_decoded() {
-        assert_eq!(decode(b"a: \xe4\xe0"), "a: да");
-        assert_eq!(decode(b"M\xfcller, Andr\xe9"), "Müller, André");
-        for (page, text) in
-            [(WINDOWS_1252, "José Núñez"), (IBM866, "a: нет"), (IBM866, "да"), (WINDOWS_1251, "«да» — он")]
-        {
-            assert_eq!(decode(&page.encode(text).0), text);
-        }
-        assert_eq!(decode(b"\xff\xfea\0\x34\x04"), "aд");
-        assert_eq!(decode("\u{feff}да".as_bytes()), "да");
+        // In this code page, the second line is valid UTF-8.
+        let text = format!("{comment}'Её'");
+        assert_eq!(decode_sql(&WINDOWS_1251.encode(&text).0).text, text);
     }
 }

@@ -9,8 +9,9 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use labrun_locale::encoding::decode;
+
 use super::diagnostic::{Code, Diagnostic, File, listed, nearest};
-use super::encoding;
 use super::yaml::MAX_BYTES;
 use crate::{source_files, text};
 
@@ -72,6 +73,13 @@ pub struct Found {
     pub file: Arc<File>,
     /// The other files in its folder.
     pub library: Library,
+}
+
+/// A file that can have any encoding.
+pub(super) struct DecodedFile {
+    pub file: Arc<File>,
+    /// Names the encoding, if that is a guess.
+    pub warning: Option<Diagnostic>,
 }
 
 /// Finds a lab: a file, a folder that contains a `lab.yaml`, `builtin:NAME`, or the name of an included lab.
@@ -142,10 +150,15 @@ impl Library {
     }
 
     /// One of the lab's own files that a student may have saved in any encoding.
-    pub(super) fn file_in_any_encoding(&self, path: &str) -> Result<Option<Arc<File>>, Diagnostic> {
-        let Home::Folder(folder) = &self.home else { return self.file(path) };
-        let bytes = read_within(folder, path, read_bytes)?;
-        Ok(bytes.map(|bytes| Arc::new(File::new(self.shown(path), encoding::decode(&bytes)))))
+    pub(super) fn file_in_any_encoding(&self, path: &str) -> Result<Option<DecodedFile>, Diagnostic> {
+        let Home::Folder(folder) = &self.home else {
+            return Ok(self.file(path)?.map(|file| DecodedFile { file, warning: None }));
+        };
+        let Some(bytes) = read_within(folder, path, read_bytes)? else { return Ok(None) };
+
+        let decoded = decode(&bytes);
+        let warning = decoded.notice(path).map(|notice| Diagnostic::warning(Code::NotUnicode, notice));
+        Ok(Some(DecodedFile { file: Arc::new(File::new(self.shown(path), decoded.text)), warning }))
     }
 
     /// The real path of a folder in the lab's own one. An included lab has none.

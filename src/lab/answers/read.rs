@@ -7,7 +7,7 @@ use super::compare::{choice, normalized};
 use super::entries::{divide, key, lines, question};
 use super::{Answers, FILE, misplaced};
 use crate::diagnostic::{Code, Diagnostic, File, did_you_mean, listed, nearest};
-use crate::library::Library;
+use crate::library::{DecodedFile, Library};
 use crate::model::Question;
 use crate::yaml::{self, Node};
 use crate::{Text, text};
@@ -28,6 +28,10 @@ const MOST_FINDINGS: usize = 10;
 
 /// The files with answers.
 pub fn find(library: &Library) -> Result<Vec<Arc<File>>, Diagnostic> {
+    Ok(decoded_files(library)?.into_iter().map(|decoded| decoded.file).collect())
+}
+
+fn decoded_files(library: &Library) -> Result<Vec<DecodedFile>, Diagnostic> {
     NAMES.iter().filter_map(|name| library.file_in_any_encoding(name).transpose()).collect()
 }
 
@@ -35,16 +39,17 @@ pub fn find(library: &Library) -> Result<Vec<Arc<File>>, Diagnostic> {
 /// it is not in the result.
 pub fn read(library: &Library, questions: &[Question], findings: &mut Vec<Diagnostic>) -> Answers {
     let questions: Vec<&Question> = questions.iter().filter(|question| question.is_for_students()).collect();
-    let files = find(library).unwrap_or_else(|finding| {
+    let files = decoded_files(library).unwrap_or_else(|finding| {
         findings.push(finding);
         Vec::new()
     });
     // An editor can leave the empty form beside the completed copy.
-    for file in files {
+    for DecodedFile { file, warning } in files {
         let mut reader = Reader { file: &file, questions: &questions, answers: Answers::new(), findings: Vec::new() };
         reader.read();
         let is_empty = reader.answers.is_empty();
         findings.extend(reader.findings.into_iter().take(MOST_FINDINGS));
+        findings.extend(warning);
         if !is_empty {
             return reader.answers;
         }

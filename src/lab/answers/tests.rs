@@ -108,10 +108,9 @@ fn the_form_of_the_file_makes_no_difference() {
         plain.replace("is-built", "Is_Built"),
         format!("port:\n{plain}{plain}"),
     ];
-    let encoded = [utf16, encoding_rs::WINDOWS_1251.encode(plain).0.into_owned()];
     let expected = answers(plain).0;
     assert_eq!(expected.len(), 3);
-    for content in texts.map(String::into_bytes).into_iter().chain(encoded) {
+    for content in texts.map(String::into_bytes).into_iter().chain([utf16]) {
         let (found, findings) = from_files(&[(FILE, &content)]);
         assert!(
             found == expected && findings.is_empty(),
@@ -120,6 +119,16 @@ fn the_form_of_the_file_makes_no_difference() {
         );
     }
     assert_eq!(from_files(&[(FILE, b"port:\n"), ("answers.yaml.txt", plain.as_bytes())]).0, expected);
+}
+
+#[test]
+fn a_guessed_code_page_is_named_in_a_warning() {
+    let plain = "port: 5432\nexplain: причина в том, что лидер остановлен\n";
+    let (found, findings) = from_files(&[(FILE, &encoding_rs::WINDOWS_1251.encode(plain).0)]);
+    assert_eq!(found, answers(plain).0);
+    let [finding] = &findings[..] else { panic!("{findings:?}") };
+    assert!(finding.warning && finding.code == crate::Code::NotUnicode);
+    assert!(finding.message.en().starts_with("answers.yaml is not Unicode, and was read as windows-1251"));
 }
 
 #[test]

@@ -100,6 +100,8 @@ pub enum Code {
     UnreachableTarget = 148,
     /// LR0149: a setting that labrun overrides.
     Overridden = 149,
+    /// LR0150: a file whose encoding was guessed.
+    NotUnicode = 150,
     /// LR0701: a health check of HAProxy that passes on a node that does not accept writes.
     HealthCheckPassesOnReplicas = 701,
     /// LR0702: a server of HAProxy that is not checked, or not through the REST API.
@@ -172,7 +174,7 @@ pub enum Code {
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 81] = [
+    pub const ALL: [Code; 82] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -220,6 +222,7 @@ impl Code {
         Code::FileAsSuperuser,
         Code::UnreachableTarget,
         Code::Overridden,
+        Code::NotUnicode,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,
