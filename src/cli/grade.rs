@@ -9,15 +9,15 @@ use super::deploy::USUAL_LAB;
 use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::BackendKind;
-use labrun_grade::cause::CauseKind;
 use labrun_grade::course::{self, Course};
+use labrun_grade::mark::cause::CauseKind;
 use labrun_grade::mark::{Outcome, Points, Status};
-use labrun_grade::merge::merge;
 use labrun_grade::review::Tally;
 use labrun_grade::run::Place;
 use labrun_grade::run::admission::Jobs;
 use labrun_grade::{
-    Changed, GradeError, Grading, Options, Partition, Report, Results, corrections, create_private_folder, grade, total,
+    Changed, GradeError, Grading, Options, Partition, Report, Results, corrections, create_private_folder, grade,
+    merge, total,
 };
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};

@@ -1,7 +1,7 @@
 //! `labrun grade`: grades the submissions of a course.
 //!
 //! Each submission goes through the same steps: its files are unpacked ([`intake`]) and checked ([`examine`]), its cluster
-//! runs with the checks ([`run`]), and the result ([`mark`]) becomes pages and tables ([`pages`], [`sheet`]).
+//! runs with the checks ([`run`]), and the result ([`mark`]) becomes pages, tables and a grade [`sheet`].
 //!
 //! Files in the folder of the results:
 //! ```text
@@ -15,47 +15,32 @@
 //! NAME/feedback.html        for the student; teacher.html for the instructor
 //! ```
 
-mod answer_marks;
+mod answers;
 mod attempts;
-pub mod cause;
 pub mod check;
+mod class;
 pub mod copies;
 pub mod corrections;
 pub mod course;
-mod doubt;
-mod env_template;
+mod digest;
 mod error;
 pub mod examine;
-mod first_leader;
-pub mod grade;
 mod handed_lab;
-mod host;
-mod ignored;
 pub mod intake;
 pub mod mark;
-pub mod merge;
-mod model_answers;
 pub mod mutate;
-pub mod pages;
-pub mod partition;
-pub mod predictions;
 mod publish;
-pub mod query_lab;
-mod regrade;
+mod results;
 pub mod review;
 pub mod run;
-pub mod same_answers;
-pub mod score;
 pub mod sheet;
-mod start_mistakes;
-mod start_script;
 mod store;
 mod submission;
-mod tables;
-pub mod total;
 
+pub use attempts::predictions::relevant_mistakes;
+pub use class::merge::merge;
+pub use class::{Changed, Grading, Options, Partition, Report, grade};
 pub use error::GradeError;
-pub use grade::{Changed, Grading, Options, Report, grade};
-pub use partition::Partition;
+pub use publish::total;
+pub use results::{NotGraded, Results};
 pub use store::create_private_folder;
-pub use tables::{NotGraded, Results};

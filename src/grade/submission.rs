@@ -8,13 +8,12 @@ use labrun_lint::Expected;
 
 use crate::course::{Course, Work};
 use crate::examine::{Examined, examine};
+use crate::handed_lab;
 use crate::intake::assemble::Supplied;
 use crate::intake::project::Chosen;
-use crate::intake::{Delivery, project};
-use crate::mark::{Basis, Outcome, Points, Status};
-use crate::run::Place;
+use crate::intake::{Delivery, env_template, project};
+use crate::mark::{Basis, IN_CONTAINERS, Outcome, Points, Status};
 use crate::store::Folder;
-use crate::{env_template, handed_lab};
 
 /// A submission whose files were checked.
 pub enum Prepared {
@@ -98,7 +97,7 @@ fn with_files_of_lab(
     }
 
     // The servers of a class are started from the lab's files alone, which can include a large dump.
-    let has_class_servers = course.query_lab().is_some() && outcome.basis.place == Place::name(true);
+    let has_class_servers = course.query_lab().is_some() && outcome.basis.place == IN_CONTAINERS;
     let copied =
         if has_class_servers { supplied.copy_files_of_student(&found, &dir) } else { supplied.assemble(&found, &dir) };
     if let Err(why) = copied.map_err(Text::of).and_then(|()| found.write_joined(&dir).map_err(Text::of)) {

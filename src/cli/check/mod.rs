@@ -13,7 +13,7 @@ use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, hand_in, output};
 use labrun_grade::check::OwnProject;
 use labrun_grade::course::Course;
-use labrun_grade::predictions::relevant_mistakes;
+use labrun_grade::relevant_mistakes;
 use labrun_lab::{library, locale, localized};
 use labrun_record::Verdict;
 use labrun_report::hand_in::{ensure_replaceable, save_logs};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::{exit, output};
 use labrun_grade::mark::{CheckMark, Mistake, Outcome, Points, Status};
-use labrun_grade::predictions::{is_demanded_setting, relevant_mistakes};
+use labrun_grade::relevant_mistakes;
 use labrun_lab::answers::Grade;
 use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
@@ -75,7 +75,7 @@ fn mistake(mistake: &Mistake, lang: Lang) -> String {
 /// The errors in the files, the settings that the lab demands, and the number of other warnings.
 pub fn findings(mistakes: &[Mistake], lang: Lang) -> String {
     let (shown, others): (Vec<_>, Vec<_>) =
-        mistakes.iter().partition(|one| !one.is_warning || is_demanded_setting(one));
+        mistakes.iter().partition(|one| !one.is_warning || one.is_demanded_setting());
     let errors: String = distinct(&shown).into_iter().map(|error| mistake(error, lang)).collect();
     match others.len() {
         0 => errors,

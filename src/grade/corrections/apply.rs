@@ -4,9 +4,9 @@ use labrun_lab::model::Text;
 use labrun_lab::text;
 
 use super::{ADJUSTMENT, Entry, FILE, TOTAL, by_hand, groups};
-use crate::cause::Cause;
+use crate::mark::cause::Cause;
+use crate::mark::score::Score;
 use crate::mark::{Correction, Outcome, Points, Status};
-use crate::score::Score;
 
 /// The result with the instructor's entries. `maximum` is that of the lab.
 pub fn final_mark(mut outcome: Outcome, entries: &[Entry], maximum: Option<u32>) -> Outcome {

@@ -8,8 +8,8 @@ use labrun_report::put;
 
 use super::{EVERYBODY, Entry, Form, offers, rows};
 use crate::GradeError;
+use crate::results::Results;
 use crate::sheet::{Table, title};
-use crate::tables::Results;
 
 /// The name of the file.
 pub const FILE: &str = "points.csv";

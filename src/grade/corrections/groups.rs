@@ -3,11 +3,11 @@
 use labrun_lab::{Text, text};
 
 use super::{EVERYBODY, Entry, FILE};
-use crate::cause::CauseKind;
+use crate::mark::cause::CauseKind;
+use crate::mark::score::Score;
+use crate::mark::score::number;
 use crate::mark::{Correction, Outcome};
 use crate::review::{Loss, Scope, losses};
-use crate::score::Score;
-use crate::sheet::number;
 
 /// How much of a loss each student gets back, or how much of the doubtful points each one keeps.
 #[derive(Clone, Copy, PartialEq)]

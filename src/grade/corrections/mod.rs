@@ -15,8 +15,8 @@ pub use form::{Field, Form};
 
 use labrun_lab::answers::Grade;
 
-use crate::cause::Cause;
-use crate::course::digest;
+use crate::digest::digest;
+use crate::mark::cause::Cause;
 use crate::mark::{AnswerMark, Outcome};
 
 /// The `student` of a row that decides a whole group.

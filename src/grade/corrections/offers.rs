@@ -3,13 +3,13 @@
 use labrun_lab::{locale, localized};
 
 use super::{EVERYBODY, Entry, TOTAL, by_hand, final_mark, version};
-use crate::cause::CauseKind;
-use crate::grade::ONLY_FILES;
+use crate::mark::ONLY_FILES;
+use crate::mark::cause::CauseKind;
+use crate::mark::score::Score;
 use crate::mark::{CheckMark, Outcome, Points};
+use crate::results::Results;
 use crate::review::{Group, Member};
-use crate::score::Score;
 use crate::sheet::as_text;
-use crate::tables::Results;
 
 /// The longest text in a cell, in characters. Excel allows 32,767.
 const LONGEST: usize = 4_000;

@@ -3,7 +3,7 @@
 use labrun_lab::localized;
 
 use super::{ADJUSTMENT, EVERYBODY, Entry};
-use crate::cause::Cause;
+use crate::mark::cause::Cause;
 use crate::sheet::Table;
 
 /// The folders and names of all students of the course.

@@ -3,11 +3,11 @@ use std::fs;
 use labrun_lab::model::{Lang, Text};
 
 use super::*;
-use crate::cause::CauseKind;
 use crate::intake::Delivery;
 use crate::intake::identity::Identity;
+use crate::mark::cause::CauseKind;
 use crate::mark::{Basis, CheckMark, Points, Status};
-use crate::tables::Results;
+use crate::results::Results;
 
 /// Six of ten points, one of them for `port`, and an answer to `why` that is worth two more.
 fn outcome(why: &str) -> Outcome {
@@ -110,7 +110,7 @@ fn points_stay_in_the_file_and_count_only_for_the_answer_that_was_read() {
     assert_eq!(fs::read(&path).unwrap(), saved);
     assert_eq!(graded("иначе"), None);
     let longer = fs::read(&path).unwrap();
-    assert!(longer.starts_with(&saved) && labrun_lab::encoding::decode(&longer).contains("why;;2;;иначе;"));
+    assert!(longer.starts_with(&saved) && encoding_rs::WINDOWS_1251.decode(&longer).0.contains("why;;2;;иначе;"));
     assert_eq!(graded("=так"), Some(7.0));
     assert!(PointsFile::read(dir.path(), b';').unwrap().entries(&[("bo", "Bo")]).is_err());
 }

@@ -70,7 +70,7 @@ fn digest(value: impl Hash) -> u64 {
 /// The text of a file in any encoding and with any line ends, unless it is too large or no text.
 pub fn text_of(file: &Path) -> Option<String> {
     file.metadata().ok().filter(|found| found.len() <= LARGEST_TEXT)?;
-    let mut text = encoding::decode_sql(&fs::read(file).ok()?).replace("\r\n", "\n");
+    let mut text = encoding::decode_sql(&fs::read(file).ok()?).text.replace("\r\n", "\n");
     if !text.contains('\n') {
         text = text.replace('\r', "\n");
     }

@@ -2,6 +2,7 @@
 
 pub mod assemble;
 pub(crate) mod content;
+pub(crate) mod env_template;
 pub mod identity;
 mod likeness;
 mod metadata;

@@ -8,14 +8,17 @@ use labrun_attach::LABEL_PREFIX;
 use labrun_compose::Submission;
 use labrun_compose::project::{COMPOSE_NAMES, Port, Service};
 use labrun_lab::diagnostic::listed;
-use labrun_lab::encoding::decode;
+use labrun_lab::library::{LAB_FILE, in_folder};
+use labrun_lab::locale::encoding::decode;
 use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_lab::yaml::MAX_BYTES;
 use labrun_lint::Expected;
 
 use super::unpack::files;
-use crate::handed_lab;
+
+/// The file that only the folder of a run has.
+const RUN: &str = "run.json";
 
 /// The project to grade.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +96,7 @@ pub fn other_lab_by_files(dir: &Path, shown: &str, expected: &Expected) -> Optio
 fn mentions_patroni(dir: &Path) -> bool {
     let mentions = |file: &PathBuf| {
         let is_small = file.metadata().is_ok_and(|found| found.len() <= MAX_BYTES);
-        is_small && decode(&std::fs::read(file).unwrap_or_default()).to_lowercase().contains("patroni")
+        is_small && decode(&std::fs::read(file).unwrap_or_default()).text.to_lowercase().contains("patroni")
     };
     let is_config = |file: &&PathBuf| file.file_name().is_some_and(|name| is_part(&name.to_string_lossy()));
     files(dir).iter().filter(is_config).any(mentions)
@@ -102,7 +105,22 @@ fn mentions_patroni(dir: &Path) -> bool {
 
 /// Chooses the lab with this name in the same way.
 pub fn choose_lab(folders: &[(PathBuf, u64)], name: &str) -> Option<Chosen> {
-    latest(folders, |folder| handed_lab::folders(folder, name), |_| true)
+    latest(folders, |folder| lab_folders(folder, name), |_| true)
+}
+
+/// The folders with a lab that has this name, except the folders of runs, which contain a copy. The text is searched for the
+/// line with the name, because a file with mistakes cannot be parsed.
+pub(crate) fn lab_folders(folder: &Path, name: &str) -> Vec<PathBuf> {
+    let line = format!("name: {name}");
+    let mut folders = Vec::new();
+    for file in files(folder).iter().filter(|file| file.ends_with(LAB_FILE)) {
+        let Some(dir) = file.parent() else { continue };
+        let Ok(Some(lab)) = in_folder(dir).file(LAB_FILE) else { continue };
+        if lab.text.lines().any(|own| own.trim_end() == line) && !dir.join(RUN).exists() {
+            folders.push(dir.to_owned());
+        }
+    }
+    folders
 }
 
 fn latest(

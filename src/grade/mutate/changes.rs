@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::builds::BuildInputs;
-use crate::course::digest;
+use crate::digest::digest;
 use crate::intake::unpack::files;
 
 const LARGEST_FILE: u64 = 64 << 10;

@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use labrun_lab::model::Text;
-use labrun_lab::{locale, localized, text};
+use labrun_lab::text;
 use labrun_operation::file_error::{FileAct, FileError};
 use labrun_verify::Cancel;
 use serde::Serialize;
@@ -23,18 +23,12 @@ use crate::run::containers::Containers;
 use crate::store::Folder;
 use crate::{GradeError, Grading, Options, grade};
 
+pub use crate::error::WrongSolution;
 pub use changes::{Change, ChangeKind, LeftOut, Omission};
 pub use conditions::Condition;
 
 /// The name of the unchanged copy.
 pub const SOLUTION: &str = "solution";
-
-/// The solution does not get all points, so a lost point would say nothing about a change.
-#[derive(Debug, thiserror::Error, miette::Diagnostic)]
-#[error("{}", localized!("решение не получает всех баллов: {}", "the solution does not get all points: {}", .0.get(locale::lang())))]
-#[diagnostic(code(LR0914), help("{}", localized!(
-    "причину покажет `labrun check РЕШЕНИЕ --lab ЛАБОРАТОРНАЯ`", "`labrun check SOLUTION --lab LAB` shows why")))]
-pub struct WrongSolution(Text);
 
 /// What to change.
 #[derive(Debug, Clone)]

@@ -9,7 +9,7 @@ use labrun_record::{CheckResult, Run, StepOutcome, StepResult, Verdict};
 
 use super::sql_work::{self, SqlFailure};
 use super::{open, titles};
-use crate::cause::{Cause, CauseKind};
+use crate::mark::cause::{Cause, CauseKind};
 use crate::mark::{CheckMark, Outcome};
 
 /// Completes the checks of a result. `is_confirmed` is false if the attempts have ended without a mark.

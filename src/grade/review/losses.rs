@@ -6,9 +6,9 @@ use labrun_record::Verdict;
 use labrun_record::texts::and;
 
 use super::titles;
-use crate::cause::{Cause, CauseKind};
+use crate::mark::cause::{Cause, CauseKind};
+use crate::mark::score::Score;
 use crate::mark::{AnswerMark, CheckMark, Outcome, Status, TOTAL};
-use crate::score::Score;
 
 const LONGEST_ANSWER: usize = 2_000;
 const LONGEST_ANSWER_IN_TITLE: usize = 40;

@@ -20,9 +20,9 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::checks::add_causes;
 pub(crate) use self::losses::{Loss, Scope, losses};
 pub use self::tally::Tally;
-use crate::cause::{Cause, CauseKind};
 use crate::mark::Outcome;
-use crate::score::Score;
+use crate::mark::cause::{Cause, CauseKind};
+use crate::mark::score::Score;
 
 /// The students with one cause.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

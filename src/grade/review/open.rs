@@ -7,8 +7,8 @@ use labrun_lab::{Text, text};
 use labrun_record::{Run, StepResult, Verdict};
 
 use super::{sql_work, titles};
-use crate::cause::{Cause, CauseKind};
 use crate::mark::CheckMark;
+use crate::mark::cause::{Cause, CauseKind};
 
 /// The comparison of a step whose query waits for the instructor.
 pub(crate) fn comparison(run: &Run, step: &StepResult) -> Option<Comparison> {

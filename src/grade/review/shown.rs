@@ -8,7 +8,7 @@ use labrun_lab::results::{Example, Query};
 use serde_json::Value;
 
 use super::titles::shortened;
-use crate::cause::{ShownRow, ShownRows, ShownTable, ShownWork};
+use crate::mark::cause::{ShownRow, ShownRows, ShownTable, ShownWork};
 
 const FIRST_ROWS: usize = 5;
 const MAX_ROWS: usize = 8;

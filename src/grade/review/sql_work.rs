@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::open::{form_title, other_result};
 use super::shown::{differing_rows, shown_example, shown_rows};
 use super::titles::{self, shortened};
-use crate::cause::{Cause, CauseKind, ShownWork};
+use crate::mark::cause::{Cause, CauseKind, ShownWork};
 
 /// The limits of what is stored for the instructor's page.
 const MAX_ERRORS: usize = 5;

@@ -4,9 +4,9 @@ use labrun_lab::{Text, text};
 use serde::Serialize;
 
 use super::Group;
-use crate::cause::CauseKind;
 use crate::mark::Outcome;
-use crate::score::Score;
+use crate::mark::cause::CauseKind;
+use crate::mark::score::Score;
 
 /// Numbers of submissions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]

@@ -12,7 +12,6 @@ mod load;
 mod local;
 pub mod outline;
 mod progress;
-pub(crate) mod services;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -27,6 +26,7 @@ use labrun_verify::store::amend;
 use labrun_verify::{Cancel, Options, Verified, verify};
 
 use crate::course::Course;
+use crate::mark::IN_CONTAINERS;
 use containers::Containers;
 use progress::Silent;
 
@@ -52,7 +52,7 @@ impl Place {
 
     /// The name of a place in results.
     pub fn name(is_containers: bool) -> &'static str {
-        if is_containers { "containers" } else { "local" }
+        if is_containers { IN_CONTAINERS } else { "local" }
     }
 
     /// The folder where the clusters store their data, if it is known.

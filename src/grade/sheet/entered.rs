@@ -9,8 +9,9 @@ use labrun_lab::text;
 use labrun_report::{ReportError, put};
 use serde::{Deserialize, Serialize};
 
-use super::{Sheet, number};
+use super::Sheet;
 use crate::mark::Points;
+use crate::mark::score::number;
 
 /// The file in the folder of results.
 const FILE: &str = ".entered.json";

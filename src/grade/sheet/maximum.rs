@@ -1,6 +1,7 @@
 //! The highest mark of a sheet, to which the points are scaled.
 
 use crate::mark::Points;
+use crate::mark::score::number;
 
 /// Moodle does not allow a higher mark, even if its administrator raises the limit.
 const HIGHEST: f64 = 10_000.0;
@@ -43,10 +44,4 @@ impl Maximum {
         let has_comma = self.decimal_separator.map_or(separator == b';', |sign| sign == ',');
         Some(if has_comma { text.replace('.', ",") } else { text.to_owned() })
     }
-}
-
-/// A number without a sign, with a decimal point or comma.
-pub fn number(text: &str) -> Option<f64> {
-    let is_plain = text.chars().all(|sign| sign.is_ascii_digit() || matches!(sign, '.' | ','));
-    text.replace(',', ".").parse().ok().filter(|_| is_plain)
 }

@@ -23,7 +23,6 @@ pub use assign::Assignment;
 pub use entered::{Entered, OtherMark};
 pub use error::SheetError;
 use maximum::Maximum;
-pub use maximum::number;
 pub use table::{Table, as_text, title};
 use teams::Teams;
 
@@ -89,7 +88,7 @@ impl Sheet {
         };
         let layout =
             layout.ok_or_else(|| SheetError::Unknown { path: path.to_owned(), header: table.header.join(", ") })?;
-        let digest = crate::course::digest(&table.content());
+        let digest = crate::digest::digest(&table.content());
         let mut sheet = Sheet { table, layout, teams: Teams::default(), digest };
         sheet.teams = teams.map_or_else(|| Ok(Teams::of_sheet(&sheet)), |path| Teams::read(path, &sheet))?;
         Ok(sheet)

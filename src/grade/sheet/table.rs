@@ -8,7 +8,8 @@ use encoding_rs::{
     EUC_KR, Encoding, GBK, IBM866, KOI8_R, MACINTOSH, SHIFT_JIS, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1250, WINDOWS_1251,
     WINDOWS_1252, WINDOWS_1253, WINDOWS_1254, WINDOWS_1256, WINDOWS_1257, X_MAC_CYRILLIC,
 };
-use labrun_lab::{encoding, localized};
+use labrun_lab::locale::encoding::decode;
+use labrun_lab::localized;
 
 /// The largest file.
 const MAX_BYTES: u64 = 32 << 20;
@@ -72,7 +73,7 @@ impl Table {
     /// The encoding, the separator and the header are those with which a row has the most known titles. Without any, the
     /// header is the first of the rows with the most cells.
     pub fn parse(bytes: &[u8], is_title: impl Fn(&str) -> bool) -> Result<Table, String> {
-        let (likely, has_byte_order_mark) = (encoding::detect(bytes), Encoding::for_bom(bytes).is_some());
+        let (likely, has_byte_order_mark) = (decode(bytes).encoding, Encoding::for_bom(bytes).is_some());
         if bytes.starts_with(b"{\\rtf") || (bytes.contains(&0) && likely != UTF_16LE && likely != UTF_16BE) {
             return Err(localized!(
                 "это не файл CSV; книгу Excel или LibreOffice сохраните как CSV в UTF-8",

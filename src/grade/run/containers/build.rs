@@ -6,7 +6,7 @@ use labrun_lab::{Text, text};
 use serde_json::{Value, json};
 
 use super::{Failure, Subject};
-use crate::course::digest;
+use crate::digest::digest;
 
 /// An image to build.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

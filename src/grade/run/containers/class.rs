@@ -17,7 +17,7 @@ use super::differences::Differences;
 use super::result::{self, Seen};
 use super::{Containers, PENDING_REQUESTS, Services, add_sql_files, changes, with_all_checks};
 use crate::course::Course;
-use crate::env_template;
+use crate::intake::env_template;
 use crate::run::evidence::Sources;
 use crate::run::{Ran, Silent, Subject, check};
 

@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 use super::build::Build;
 use super::{image, limits};
-use crate::course::digest;
+use crate::digest::digest;
 
 /// The settings of a service that are kept.
 const KEPT: &[&str] = &[

@@ -51,7 +51,8 @@ use labrun_verify::{Cancel, Options};
 
 use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check};
 use crate::GradeError;
-use crate::course::{Course, digest};
+use crate::course::Course;
+use crate::digest::digest;
 use crate::intake::assemble::text_file;
 use build::Build;
 use differences::Differences;

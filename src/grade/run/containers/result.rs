@@ -10,7 +10,7 @@ use labrun_record::{Run, Verdict};
 use super::builder::buildx_advice;
 use super::{Caveats, Differences, Failure, Ran, Services, Subject, doubts};
 use crate::course::Course;
-use crate::ignored::Ignored;
+use crate::examine::ignored::Ignored;
 use crate::run::assess::Explains;
 use crate::run::outline::passes_name_their_nodes;
 

@@ -17,7 +17,7 @@ use super::program::Step;
 use super::result::has_only_containers_of_lab;
 use super::{COMPOSE_FILE, Containers, Failure, Services, addresses, image, out_of_reach, reach, replicas, upload};
 use crate::course::Course;
-use crate::host::judge_resolved;
+use crate::examine::host::judge_resolved;
 use crate::run::{Stage, Subject};
 
 impl Containers {

@@ -8,10 +8,10 @@ use labrun_lab::text;
 use labrun_lab::{LabError, Loaded, load_text};
 use labrun_verify::{Blocked, Cancel};
 
-use super::{Ran, Silent, Subject, check, commands, services};
+use super::{Ran, Silent, Subject, check, commands};
 use crate::course::{Course, Work};
-use crate::handed_lab;
-use crate::ignored::Ignored;
+use crate::examine::ignored::Ignored;
+use crate::handed_lab::{self, services};
 
 /// Runs the cluster.
 pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {

@@ -10,7 +10,7 @@ use super::rewrite::{OWN_FOLDER, Writer};
 use super::script;
 use super::statements::Statement;
 use super::words::{for_shell, literal};
-use crate::course::digest;
+use crate::digest::digest;
 
 /// Where a script with `#!` is written. The folder is in no layer.
 const SCRIPT: &str = "/dev/shm/script";
