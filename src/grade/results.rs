@@ -12,7 +12,7 @@ use crate::copies::same_run::Pair;
 use crate::mark::Outcome;
 use crate::review::Group;
 use crate::sheet::OtherMark;
-use crate::store;
+use crate::store::{self, migration};
 
 /// The name of the file.
 const MARKS: &str = "marks.json";
@@ -82,7 +82,12 @@ struct File {
 impl Results {
     /// Reads the results in a folder; `None` if there are none.
     pub fn read(folder: &Path) -> Result<Option<Results>, GradeError> {
-        Ok(store::read::<File>(&folder.join(MARKS), FORMAT)?.map(|file| file.results))
+        let Some(File { mut results, .. }) = store::read(&folder.join(MARKS), FORMAT)? else { return Ok(None) };
+        results.outcomes.iter_mut().for_each(migration::complete);
+        if results.lab.is_some() && results.maximum.is_none() {
+            results.maximum = migration::maximum(&results.outcomes);
+        }
+        Ok(Some(results))
     }
 
     /// Writes them to a folder.
@@ -99,5 +104,45 @@ impl Results {
     /// The students without a result. Another part of the course has them, or labrun was interrupted.
     pub fn missing(&self) -> Vec<&String> {
         self.all.iter().filter(|name| self.outcomes.iter().all(|outcome| outcome.folder != **name)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::mark::Points;
+    use crate::mark::cause::CauseKind;
+    use crate::store::Folder;
+
+    #[test]
+    fn the_marks_of_an_early_version_are_completed_when_they_are_read() {
+        let check = |verdict: &str| json!({"id": verdict, "title": "Task", "verdict": verdict, "points": {"reached": 0, "of": 1}, "hidden": false});
+        let outcome = json!({
+            "format": "labrun-result/v1", "folder": "anna", "student": "Anna", "identity": {"system": "name"},
+            "upload": "", "late": false, "status": "graded", "points": {"reached": 1, "of": 3},
+            "attention": ["some answers must be graded by hand"], "notes": [], "details": [], "mistakes": [],
+            "checks": [check("pass"), check("fail"), check("skipped")], "answers": [], "outages": [], "attempts": [],
+            "basis": {"files": "", "checks": "", "rules": "", "place": "local"},
+        });
+        let marks = json!({
+            "format": FORMAT, "lab": "Lab", "outcomes": [outcome], "all": ["anna"], "ignored": [], "not_in_sheet": [],
+            "without": [], "same_run": [],
+        });
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join(MARKS), marks.to_string()).unwrap();
+        fs::write(dir.path().join("result.json"), outcome.to_string()).unwrap();
+
+        let results = Results::read(dir.path()).unwrap().unwrap();
+        let read = Folder::of(dir.path(), "").result().unwrap().unwrap();
+
+        assert_eq!(results.maximum, Some(3));
+        assert_eq!(results.outcomes[0], read);
+        assert_eq!((read.points, read.attention.len()), (Some(Points::new(1, 3)), 0));
+        let kinds: Vec<_> = read.checks.iter().map(|check| check.cause.as_ref().map(|cause| cause.kind)).collect();
+        assert_eq!(kinds, [None, Some(CauseKind::Wrong), Some(CauseKind::NotRun)]);
     }
 }

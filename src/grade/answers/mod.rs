@@ -8,7 +8,6 @@ use labrun_compose::project::{COMPOSE_NAMES, facts};
 use labrun_lab::answers::{self, Answers, Grade, GradedAnswer};
 use labrun_lab::library::{LAB_FILE, in_folder};
 use labrun_lab::locale::encoding::decode;
-use labrun_lab::model::Lang;
 use labrun_lab::{Code, Diagnostic, Text, text};
 use labrun_record::Run;
 use labrun_topology::ConfigFile;
@@ -21,8 +20,6 @@ use crate::mark::score::Score;
 use crate::mark::{AnswerMark, Mistake, Outcome, Points};
 use crate::store::Folder;
 
-/// What earlier versions stored as a reason for attention. Such answers are now listed separately.
-const FORMER_ATTENTION: &str = "some answers must be graded by hand";
 /// The largest other file in which answers are searched, in bytes.
 const LARGEST_SEARCHED: u64 = 64 << 10;
 
@@ -63,7 +60,6 @@ pub fn add(outcome: &mut Outcome, folder: &Folder, course: &Course) {
         *points = Points { reached: for_checks + reached(&outcome.answers), of: course.maximum() };
     }
     outcome.answer_mistakes = mistakes;
-    outcome.attention.retain(|text| text.get(Lang::En) != FORMER_ATTENTION);
 }
 
 fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<GradedAnswer>, Vec<Mistake>) {

@@ -119,12 +119,12 @@ fn unreadable_answers(outcome: &Outcome) -> Option<Text> {
 
 fn correction(entry: &Entry, outcome: &Outcome, maximum: u32) -> Result<Correction, Text> {
     let (item, written) = (entry.item.as_str(), &entry.points);
-    let answers = outcome.answers.iter().map(|answer| (answer.question.as_str(), answer.points.of));
+    let answers = outcome.named_answers().map(|answer| (answer.question.as_str(), answer.points.of));
     let checks = outcome.checks.iter().map(|check| (check.id.as_str(), check.points.of));
     let items: Vec<(&str, u32)> =
         [(TOTAL, maximum), (ADJUSTMENT, maximum)].into_iter().chain(answers).chain(checks).collect();
-    let Some((_, most)) = items.iter().find(|(name, _)| !item.is_empty() && *name == item) else {
-        let known = items.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).collect::<Vec<_>>().join(", ");
+    let Some((_, most)) = items.iter().find(|(name, _)| *name == item) else {
+        let known = items.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
         return Err(text!(
             "в {FILE} есть баллы за `{item}`, а у этой работы есть только: {known}",
             "{FILE} has points for `{item}`, but this submission has only: {known}"

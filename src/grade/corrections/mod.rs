@@ -72,10 +72,9 @@ fn version(outcome: &Outcome, item: &str) -> String {
     format!("{letter}{}", &digest(graded.as_bytes())[..8])
 }
 
-/// The answers for which only a person can give points. Earlier versions did not store the names of the questions, and did not
-/// count these answers.
+/// The answers for which only a person can give points.
 fn by_hand(outcome: &Outcome) -> impl Iterator<Item = &AnswerMark> {
-    outcome.answers.iter().filter(|answer| answer.grade == Grade::ByHand && !answer.question.is_empty())
+    outcome.named_answers().filter(|answer| answer.grade == Grade::ByHand)
 }
 
 #[cfg(test)]

@@ -225,7 +225,7 @@ pub struct CheckMark {
     pub points: Points,
     /// Whether students do not have it.
     pub hidden: bool,
-    /// Why it has lost points, or has them in doubt. Results of earlier versions do not have it.
+    /// Why it has lost points, or has them in doubt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
     /// The other differences of its query. The instructor decides about each, and the fewest points count.
@@ -412,6 +412,20 @@ impl Outcome {
             .collect();
         self.run = Some(run.id.clone());
         self.graded(points(run.points))
+    }
+
+    /// Gives each check that has not passed its own title as the cause, unless a better one is known.
+    pub(crate) fn add_missing_causes(&mut self) {
+        for check in self.checks.iter_mut().filter(|check| check.verdict != Verdict::Pass && check.cause.is_none()) {
+            let kind = if check.verdict == Verdict::Fail { CauseKind::Wrong } else { CauseKind::NotRun };
+            check.cause = Some(kind.titled(check.title.clone()));
+        }
+    }
+
+    /// The answers for which `points.csv` can have a row. Early versions stored no names of questions, and gave final marks
+    /// without the answers that a person reads. With names, such a mark would no longer be final.
+    pub(crate) fn named_answers(&self) -> impl Iterator<Item = &AnswerMark> {
+        self.answers.iter().filter(|answer| !answer.question.is_empty())
     }
 
     /// Whether something is wrong, so that a person should look at it. Answers that are only to be read do not count.

@@ -64,11 +64,9 @@ fn table(labs: &BTreeMap<String, Results>, separator: u8) -> Table {
             .map(|points| points.map(|points| points.cell(separator)).unwrap_or_default());
         table.rows.push([name].into_iter().chain(cells).collect());
     };
-    // The results of earlier versions have the maximum only in the marks.
-    let of_marks = |results: &Results| results.outcomes.iter().filter_map(|outcome| Some(outcome.points?.of)).max();
     row(
         localized!("максимум", "maximum"),
-        labs.values().map(|results| results.maximum.or(of_marks(results)).map(Score::from)).collect(),
+        labs.values().map(|results| results.maximum.map(Score::from)).collect(),
         true,
     );
     for student in students.into_values() {

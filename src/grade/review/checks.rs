@@ -5,7 +5,7 @@ use labrun_diagnosis::Diagnosis;
 use labrun_lab::results::OtherData;
 use labrun_lab::{Text, text};
 use labrun_record::texts::and;
-use labrun_record::{CheckResult, Run, StepOutcome, StepResult, Verdict};
+use labrun_record::{CheckResult, Run, StepOutcome, StepResult, Verdict, definition};
 
 use super::sql_work::{self, SqlFailure};
 use super::{open, titles};
@@ -55,6 +55,7 @@ pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option
             add_other_data(mark, run, check);
         }
     }
+    outcome.add_missing_causes();
     outcome.notes.extend(sql_work::notes(run));
 }
 
@@ -138,8 +139,9 @@ fn task_title(check: &CheckResult, step: Option<&StepResult>) -> Text {
     let title = text!("{} (`{}`)", check.title, check.id);
     let Some(step) = step else { return title };
 
-    let conditions = step.definition.as_ref().and_then(|it| it["expect"].as_array()).map_or(&[][..], Vec::as_slice);
-    let violated = Vec::from_iter(step.violated.iter().filter_map(|place| conditions.get(*place)?.as_str()));
+    let conditions = definition::of(check, step).map_or_default(|step| step.expect);
+    let violated =
+        Vec::from_iter(step.violated.iter().filter_map(|place| conditions.get(*place)).map(|it| it.as_str()));
     if step.title != Text::default() && check.steps.len() > 1 {
         return and(title, ": ", &step.title);
     }

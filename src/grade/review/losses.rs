@@ -50,8 +50,8 @@ impl Loss {
 pub(crate) fn losses(outcome: &Outcome, maximum: u32) -> Vec<Loss> {
     let mut all = Vec::<Loss>::new();
     let has_points = outcome.points.or(outcome.provisional).is_some();
-    let answers = if has_points { outcome.answers.as_slice() } else { &[] };
-    for loss in outcome.checks.iter().flat_map(check_losses).chain(answers.iter().filter_map(answer_loss)) {
+    let answers = outcome.named_answers().filter(|_| has_points);
+    for loss in outcome.checks.iter().flat_map(check_losses).chain(answers.filter_map(answer_loss)) {
         match (all.iter_mut().find(|known| known.cause == loss.cause), &loss.scope) {
             (Some(Loss { points, scope: Scope::Items(items), .. }), Scope::Items(more)) => {
                 *points = *points + loss.points;
@@ -89,10 +89,8 @@ fn check_loss(check: &CheckMark) -> Option<Loss> {
         return None;
     }
 
-    // Earlier versions stored no cause.
-    let kind = if check.verdict == Verdict::Fail { CauseKind::Wrong } else { CauseKind::NotRun };
     Some(Loss {
-        cause: check.cause.clone().unwrap_or_else(|| kind.titled(check.title.clone())),
+        cause: check.cause.clone()?,
         example: check.reason.clone().unwrap_or_default(),
         points: check.points.lost(),
         scope: Scope::Items(vec![check.id.clone()]),
@@ -102,7 +100,6 @@ fn check_loss(check: &CheckMark) -> Option<Loss> {
 fn answer_loss(answer: &AnswerMark) -> Option<Loss> {
     let question = &answer.question;
     let cause = match answer.grade {
-        _ if question.is_empty() => return None,
         Grade::Correct => return None,
         Grade::Wrong => {
             let written = answer.text.as_deref().unwrap_or_default().trim().to_lowercase();

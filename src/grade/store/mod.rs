@@ -1,5 +1,7 @@
 //! The folder of a student: `result.json`, and `next.json` for a result that would change a mark.
 
+pub(crate) mod migration;
+
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
@@ -62,12 +64,12 @@ impl Folder {
 
     /// The current result.
     pub fn result(&self) -> Result<Option<Outcome>, GradeError> {
-        read(&self.0.join(RESULT), FORMAT)
+        read_outcome(&self.0.join(RESULT))
     }
 
     /// The result that would change the mark.
     pub fn next(&self) -> Result<Option<Outcome>, GradeError> {
-        read(&self.0.join(NEXT), FORMAT)
+        read_outcome(&self.0.join(NEXT))
     }
 
     /// Writes a result that would change the mark.
@@ -118,6 +120,12 @@ impl Folder {
         }
         digest(all.as_bytes())
     }
+}
+
+fn read_outcome(path: &Path) -> Result<Option<Outcome>, GradeError> {
+    let Some(mut outcome) = read(path, FORMAT)? else { return Ok(None) };
+    migration::complete(&mut outcome);
+    Ok(Some(outcome))
 }
 
 /// A file with marks in this `format`; `None` only if it does not exist.

@@ -3,8 +3,9 @@
 use labrun_attach::{Counterparts, Doubt as MappingDoubt};
 use labrun_compose::project::{Project, Service};
 use labrun_diagnosis::{Diagnosis, Origin};
+use labrun_lab::model::Step;
 use labrun_lab::text;
-use labrun_record::{Run, Verdict};
+use labrun_record::{Run, Verdict, definition};
 
 use super::confined::with_trust_advice;
 use crate::run::MOST_ORDERS;
@@ -108,14 +109,21 @@ pub fn of_command(run: &Run) -> Option<Doubt> {
     )))
 }
 
+fn reads_image_size(step: &Step) -> bool {
+    let conditions = step.require.iter().chain(&step.expect).chain(&step.never).map(|condition| condition.as_str());
+    let captures = step.capture.values().map(String::as_str);
+    conditions.chain(captures).any(|expression| expression.contains("size_mb"))
+}
+
 /// A failed step about the size of an image, for a project whose build has left the files of its mounts in a layer.
 pub fn of_image_size(run: &Run) -> Option<Doubt> {
     let mut nodes = Vec::new();
-    for step in run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps) {
-        let reads_size = step.definition.as_ref().is_some_and(|definition| definition.to_string().contains("size_mb"));
-        if step.verdict == Verdict::Fail && reads_size {
-            let facts = run.facts.iter().filter(|fact| step.facts.contains(&fact.id));
-            nodes.extend(facts.filter_map(|fact| fact.node.clone()));
+    for check in run.parts.iter().flat_map(|part| &part.checks) {
+        for step in check.steps.iter().filter(|step| step.verdict == Verdict::Fail) {
+            if definition::of(check, step).is_some_and(|step| reads_image_size(&step)) {
+                let facts = run.facts.iter().filter(|fact| step.facts.contains(&fact.id));
+                nodes.extend(facts.filter_map(|fact| fact.node.clone()));
+            }
         }
     }
     if nodes.is_empty() {
