@@ -120,6 +120,7 @@ impl Args {
         };
         if !self.merge.is_empty() {
             let results = merge(&self.merge, &options).map_err(GradeError::with_advice_for_results)?;
+            print_notices(&results);
             let missing = results.missing();
             if !missing.is_empty() {
                 let names = missing.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
@@ -200,7 +201,16 @@ async fn graded(options: &Options, course: Option<&Course>, globals: &Globals) -
     let shown = GradingPrinter { is_silent: globals.json, lang: locale::lang() };
     let report = Box::pin(grade(options, course, &shown, &cancel)).await;
     listening.abort();
-    Ok(report.map_err(GradeError::with_advice_for_results)?)
+    let report = report.map_err(GradeError::with_advice_for_results)?;
+    print_notices(&report.results);
+    Ok(report)
+}
+
+/// Names the guessed encodings of the instructor's tables. No guess is safe, so `--json` does not silence this.
+fn print_notices(results: &Results) {
+    for notice in &results.notices {
+        output::message!("{}", notice.get(locale::lang()));
+    }
 }
 
 fn print(report: &Report, to: &Path) -> Result<(), CliError> {

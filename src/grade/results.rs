@@ -61,6 +61,9 @@ pub struct Results {
     /// The causes that have points in `points.csv`, but no students.
     #[serde(skip)]
     pub unused_decisions: Vec<String>,
+    /// The lines that name the guessed encodings of the instructor's tables.
+    #[serde(skip)]
+    pub notices: Vec<Text>,
 }
 
 /// A submission that has no result yet.

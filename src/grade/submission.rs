@@ -10,6 +10,7 @@ use crate::course::{Course, Work};
 use crate::examine::{Examined, examine};
 use crate::handed_lab;
 use crate::intake::assemble::Supplied;
+use crate::intake::guessed::Guessed;
 use crate::intake::project::Chosen;
 use crate::intake::{Delivery, env_template, project};
 use crate::mark::{Basis, IN_CONTAINERS, Outcome, Points, Status};
@@ -96,6 +97,14 @@ fn with_files_of_lab(
         return Prepared::Done(Box::new(outcome.graded(course.nothing())));
     }
 
+    let mut doubts_if_failed = Vec::new();
+    for path in course.sql_files() {
+        for guessed in found.sources(&path).into_iter().filter_map(Guessed::of) {
+            outcome.notes.push(guessed.notice);
+            doubts_if_failed.extend(guessed.doubt);
+        }
+    }
+
     // The servers of a class are started from the lab's files alone, which can include a large dump.
     let has_class_servers = course.query_lab().is_some() && outcome.basis.place == IN_CONTAINERS;
     let copied =
@@ -103,7 +112,7 @@ fn with_files_of_lab(
     if let Err(why) = copied.map_err(Text::of).and_then(|()| found.write_joined(&dir).map_err(Text::of)) {
         return Prepared::Done(Box::new(outcome.open(why)));
     }
-    let chosen = Chosen { root: dir.clone(), dir, older: Vec::new(), is_unclear: false };
+    let chosen = Chosen { root: dir.clone(), dir, older: Vec::new(), is_unclear: false, doubts_if_failed };
     if has_class_servers {
         return Prepared::Ready(Box::new(outcome), chosen);
     }

@@ -130,6 +130,11 @@ pub(crate) fn has_any(all: &[Lexeme], choices: &[&str]) -> bool {
     all.iter().any(|lexeme| lexeme.is(choices))
 }
 
+/// Whether only the comments can have letters that depend on the file's encoding.
+pub fn is_ascii_outside_comments(statements: &str) -> bool {
+    lexemes(statements).iter().all(|lexeme| lexeme.text.is_ascii())
+}
+
 /// Whether all statements only read, as far as their words show. What a function does is not visible there.
 pub fn is_query(statements: &str) -> bool {
     let all = with_semicolons(statements);

@@ -26,4 +26,4 @@ pub mod task;
 pub mod unread;
 
 pub use self::connection::{Connect, Connection};
-pub use self::lexemes::is_query;
+pub use self::lexemes::{is_ascii_outside_comments, is_query};

@@ -138,6 +138,12 @@ pub fn an_attached_project_keeps_its_containers() {
     assert_eq!(project.compose(&["ps", "-q"]).out, containers);
 }
 
+/// For a text in ASCII and the letters from `А` to `я`.
+fn in_windows_1251(text: &str) -> Vec<u8> {
+    let code = |letter: char| if letter.is_ascii() { letter as u32 } else { letter as u32 - 'А' as u32 + 0xc0 };
+    text.chars().map(|letter| u8::try_from(code(letter)).unwrap()).collect()
+}
+
 pub fn a_class_hands_in_only_a_query() {
     let (project, root) = with_one_query();
     let cases = [
@@ -150,14 +156,18 @@ pub fn a_class_hands_in_only_a_query() {
     cases.iter().for_each(|(name, query, ..)| write(&root.join("all").join(name), &[("solution.sql", query)]));
     write(&root.join("all/right"), &[("schema.sql", "broken"), ("compose.yaml", "services: {db: {privileged: true}}")]);
     write(&root.join("all/nothing"), &[("notes.txt", "later")]);
-    // «Да» in Windows-1251.
-    let (start, end) = QUERY.split_once("is_paid").unwrap();
-    let bytes =
-        [start.as_bytes(), b"is_paid AND ascii('\xc4\xe0') = 1044\r", end.replace('\n', "\r\n").as_bytes()].concat();
-    fs::create_dir(root.join("all/windows")).unwrap();
-    fs::write(root.join("all/windows/Solution.SQL"), bytes).unwrap();
+    // Without the comment, two letters are too few to guess Windows-1251.
+    let russian = QUERY.replace("is_paid", "is_paid AND ascii('Да') = 1044").replace('\n', "\r\n");
+    for (name, comment) in [("windows", "-- Выручка по городам\r\n"), ("misread", "")] {
+        let folder = root.join("all").join(name);
+        fs::create_dir(&folder).unwrap();
+        fs::write(folder.join("Solution.SQL"), in_windows_1251(&format!("{comment}{russian}"))).unwrap();
+    }
     let result = graded(&project, &root);
-    let others = [("nothing", 0, "lacks solution.sql"), ("windows", 2, "right rows")];
+    let marks: Value = serde_json::from_slice(&fs::read(root.join("marks/marks.json")).unwrap()).unwrap();
+    let misread = marks["outcomes"].as_array().unwrap().iter().find(|it| it["folder"] == "misread").unwrap();
+    assert!(misread["points"].is_null() && misread["attention"].to_string().contains("guessed wrongly"), "{misread:#}");
+    let others = [("nothing", 0, "lacks solution.sql"), ("windows", 2, "was read as windows-1251")];
     for (name, points, sentence) in
         cases.map(|(name, _, points, sentence)| (name, points, sentence)).into_iter().chain(others)
     {

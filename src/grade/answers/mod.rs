@@ -34,15 +34,17 @@ pub fn add(outcome: &mut Outcome, folder: &Folder, course: &Course) {
         run = outcome.run.as_ref().and_then(|run| labrun_report::read_run(&folder.runs().join(run)).ok());
         facts = facts_of(&dir, run.as_ref(), course);
     }
-    let (graded, mistakes) = read(&dir, folder, course, &facts);
+    let (graded, findings) = read(&dir, folder, course, &facts);
     // The line with the error may be the answer that is missing, or a part of the wrong one.
-    let has_errors = mistakes.iter().any(|mistake| !mistake.is_warning);
+    let has_errors = findings.iter().any(|finding| !finding.warning);
+    let is_encoding_guessed = findings.iter().any(|finding| finding.code == Code::NotUnicode);
     let before = std::mem::take(&mut outcome.answers);
     for answer in &graded {
         let Some(question) = questions.iter().find(|question| question.id == answer.question) else { continue };
         let is_unclear = answer.text.as_ref().is_some_and(|text| answers::is_unclear(question, text, &facts));
+        let may_be_garbled = is_encoding_guessed && answer.text.as_ref().is_some_and(|text| !text.is_ascii());
         let grade = match answer.grade {
-            Grade::Wrong | Grade::Missing if has_errors || is_unclear => Grade::ByHand,
+            Grade::Wrong | Grade::Missing if has_errors || is_unclear || may_be_garbled => Grade::ByHand,
             grade => grade,
         };
         let mut mark = AnswerMark::new(&GradedAnswer { grade, ..answer.clone() }, question, &facts);
@@ -59,10 +61,10 @@ pub fn add(outcome: &mut Outcome, folder: &Folder, course: &Course) {
         let for_checks = (points.reached - reached(&before)).max(Score::ZERO);
         *points = Points { reached: for_checks + reached(&outcome.answers), of: course.maximum() };
     }
-    outcome.answer_mistakes = mistakes;
+    outcome.answer_mistakes = findings.iter().map(|finding| without_folder(mistake(finding), &dir)).collect();
 }
 
-fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<GradedAnswer>, Vec<Mistake>) {
+fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<GradedAnswer>, Vec<Diagnostic>) {
     let questions = &course.graded().lab.file.questions;
     if questions.iter().all(|question| !question.is_for_students()) {
         return (Vec::new(), Vec::new());
@@ -70,15 +72,17 @@ fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<Gra
     let mut findings = Vec::new();
     let texts = answers::read(&in_folder(dir), questions, &mut findings);
     findings.extend(other_file(dir, &folder.files(), course, &texts));
-    // Students do not need the paths on the instructor's machine.
+    (answers::grade(questions, &texts, facts), findings)
+}
+
+/// Students do not need the paths on the instructor's machine.
+fn without_folder(mistake: Mistake, dir: &Path) -> Mistake {
     let prefix = dir.join("").display().to_string();
-    let shortened = |mistake: Mistake| Mistake {
+    Mistake {
         file: mistake.file.as_ref().map(|file| file.replace(&prefix, "")),
         message: Text::each(|lang| mistake.message.get(lang).replace(&prefix, "")),
         ..mistake
-    };
-    let mistakes = findings.iter().map(mistake).map(shortened);
-    (answers::grade(questions, &texts, facts), mistakes.collect())
+    }
 }
 
 /// A file that seems to have missing answers, but has another name or format, or is in another folder.
@@ -130,4 +134,39 @@ fn facts_of(dir: &Path, run: Option<&Run>, course: &Course) -> Value {
         (Work::Lab, None) => labrun_deploy::sketch(course.graded(), 0).map(|plan| plan.project).unwrap_or_default(),
     };
     answers::values(&facts(&project), &course.graded().lab.file, run.map(Run::captured))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use labrun_lab::library::builtin;
+
+    use super::*;
+    use crate::intake::Delivery;
+    use crate::intake::identity::Identity;
+    use crate::mark::Basis;
+
+    #[test]
+    fn an_answer_that_a_guessed_encoding_can_have_garbled_is_read_by_a_person() {
+        let dir = tempfile::tempdir().unwrap();
+        let questions = "questions:\n  - {id: gender, ask: {ru: \"Пол?\", en: \"Gender?\"}, accept: [\"Ж\"]}\n  \
+                         - {id: port, ask: {ru: \"Порт?\", en: \"Port?\"}, accept: [\"5432\"]}\n";
+        let lab = builtin("labs/ha-postgres/lab.yaml").unwrap().replacen("questions:\n", questions, 1);
+        fs::write(dir.path().join(LAB_FILE), lab).unwrap();
+        let course = Course::of_lab(dir.path()).unwrap();
+
+        let folder = Folder::of(dir.path(), "anna");
+        fs::create_dir_all(folder.files()).unwrap();
+        fs::write(folder.files().join(answers::FILE), encoding_rs::WINDOWS_1251.encode("gender: Ж\nport: 1\n").0)
+            .unwrap();
+        let delivery =
+            Delivery { student: "Anna".into(), identity: Identity::Name, late: false, submitted: None, parts: vec![] };
+        let mut outcome = Outcome { project: Some(String::new()), ..Outcome::new("anna", &delivery, Basis::default()) };
+
+        add(&mut outcome, &folder, &course);
+
+        assert_eq!([outcome.answers[0].grade, outcome.answers[1].grade], [Grade::ByHand, Grade::Wrong]);
+        assert!(outcome.answer_mistakes.iter().any(|mistake| mistake.message.en().contains("is not Unicode")));
+    }
 }

@@ -120,7 +120,11 @@ impl Running<'_> {
         // With the lab's own compose file, the student has no say in the start.
         let is_own_project = self.course.work == Work::Project && self.course.supplied().is_none();
         let script = if is_own_project { start_script::doubt(&chosen.dir) } else { None };
-        Some(self.conclude(outcome, best, script))
+        let mut outcome = self.conclude(outcome, best, script);
+        if outcome.checks.iter().any(|check| check.verdict == Verdict::Fail) {
+            outcome.attention.extend_from_slice(&chosen.doubts_if_failed);
+        }
+        Some(outcome)
     }
 
     async fn attempts(

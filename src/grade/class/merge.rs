@@ -16,11 +16,17 @@ use crate::store::Folder;
 /// Copies the results in `parts` to the folder `options.to`, and writes its tables and pages. [`Results::missing`] has the
 /// students without a result.
 pub fn merge(parts: &[PathBuf], options: &Options) -> Result<Results, GradeError> {
-    let sheet = options.read_sheet()?;
-    let mut merged: Option<Results> = None;
+    let mut of_parts = Vec::new();
     for part in parts {
+        of_parts.push(Results::read(part)?.ok_or_else(|| GradeError::NoResults(part.clone()))?);
+    }
+    let outcomes = of_parts.iter().flat_map(|results| &results.outcomes);
+    let students: Vec<&str> = outcomes.map(|outcome| outcome.student.as_str()).collect();
+    let sheet = options.read_sheet(&students)?;
+
+    let mut merged: Option<Results> = None;
+    for (part, mut read) in parts.iter().zip(of_parts) {
         let no_results = || GradeError::NoResults(part.clone());
-        let mut read = Results::read(part)?.ok_or_else(no_results)?;
         // The instructor's points and the grade sheet are applied anew.
         (read.not_in_sheet, read.without, read.conflicts) = Default::default();
         read.kept_in_sheet.clear();

@@ -113,10 +113,11 @@ pub async fn grade(
     let dropped =
         earlier.into_iter().filter(|known| !names.contains(&known.folder)).map(|known| known.student).collect();
     let again = chosen(&options.again, &deliveries, &names)?;
-    let sheet = options.read_sheet()?;
+    let submitters: Vec<&str> = deliveries.iter().map(|one| one.student.as_str()).collect();
+    let sheet = options.read_sheet(&submitters)?;
     let students: Vec<_> =
         names.iter().zip(&deliveries).map(|(name, one)| (name.as_str(), one.student.as_str())).collect();
-    let entries = PointsFile::read(&to, options.separator)?.entries(&students)?;
+    let entries = PointsFile::read(&to, options.separator, &students)?.entries(&students)?;
     let maximum = course.map(Course::maximum);
     let with_entries =
         |outcome: &Outcome| final_mark(outcome.clone(), course.map_or(&[], |_| entries.as_slice()), maximum);

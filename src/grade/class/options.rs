@@ -47,9 +47,9 @@ pub struct Options {
 }
 
 impl Options {
-    /// The grade sheet, if there is one.
-    pub(super) fn read_sheet(&self) -> Result<Option<Sheet>, GradeError> {
-        let read = |path: &PathBuf| Sheet::read(path, self.column.as_deref(), self.teams.as_deref());
+    /// The grade sheet, if there is one. `students` are the names of the submissions.
+    pub(super) fn read_sheet(&self, students: &[&str]) -> Result<Option<Sheet>, GradeError> {
+        let read = |path: &PathBuf| Sheet::read(path, self.column.as_deref(), self.teams.as_deref(), students);
         Ok(self.sheet.as_ref().map(read).transpose()?)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 use labrun_report::put;
 
 use super::{EVERYBODY, Entry, Form, offers, rows};
@@ -26,12 +26,14 @@ pub struct PointsFile {
 }
 
 impl PointsFile {
-    /// Reads the file in a folder of results. `separator` is for a new one.
-    pub fn read(to: &Path, separator: u8) -> Result<PointsFile, GradeError> {
+    /// Reads the file in a folder of results. `separator` is for a new one. `students` are the folders and names of all
+    /// students of the course.
+    pub fn read(to: &Path, separator: u8, students: &[(&str, &str)]) -> Result<PointsFile, GradeError> {
+        let names: Vec<&str> = students.iter().map(|(_, name)| *name).collect();
         let path = to.join(FILE);
         let unusable = |why| GradeError::Points { path: path.clone(), why };
         let table = match path.exists() {
-            true => Table::read(&path, |cell| TITLES.contains(&title(cell).as_str())).map_err(unusable)?,
+            true => Table::read(&path, &TITLES, &names).map_err(unusable)?,
             false => Table::new(TITLES.map(str::to_owned).into(), separator),
         };
         if matches!(table.header.as_slice(), [only] if only.contains([',', ';'])) {
@@ -57,7 +59,18 @@ impl PointsFile {
 
     /// The rows with points. `students` are the folders and names of all students of the course.
     pub fn entries(&self, students: &[(&str, &str)]) -> Result<Vec<Entry>, GradeError> {
-        rows::entries(&self.table, students).map_err(|why| GradeError::Points { path: self.path.clone(), why })
+        rows::entries(&self.table, students).map_err(|mut why| {
+            // A wrong guess can be why a name is not found.
+            if let Some(notice) = self.notice() {
+                why = format!("{why}; {notice}");
+            }
+            GradeError::Points { path: self.path.clone(), why }
+        })
+    }
+
+    /// The line for the instructor if its encoding is a guess.
+    pub fn notice(&self) -> Option<Text> {
+        self.table.notice(&self.path)
     }
 
     /// Writes the file with a row for each decision that is left. `results` are labrun's own, without the `entries`.

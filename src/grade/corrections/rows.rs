@@ -93,7 +93,7 @@ mod tests {
     const HEADER: &str = "student,item,points,maximum,comment,answer,note,folder,version\n";
 
     fn read(text: &str) -> Result<Vec<Entry>, String> {
-        let table = Table::parse(text.as_bytes(), |cell| ["item", "points"].contains(&cell)).unwrap();
+        let table = Table::parse(text.as_bytes(), &["item", "points"], &[]).unwrap();
         entries(&table, &[("anna", "Anna"), ("bo", "bo"), ("bo-2", "bo")])
     }
 

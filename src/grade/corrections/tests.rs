@@ -89,7 +89,7 @@ fn points_stay_in_the_file_and_count_only_for_the_answer_that_was_read() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join(FILE);
     let graded = |why: &str| {
-        let file = PointsFile::read(dir.path(), b';').unwrap();
+        let file = PointsFile::read(dir.path(), b';', &[]).unwrap();
         let entries = file.entries(&[("anna", "Анна")]).unwrap();
         let passed = CheckMark { points: Points::new(7, 7), ..with_cause("anna", CauseKind::Wrong).checks.remove(0) };
         file.write(
@@ -112,7 +112,21 @@ fn points_stay_in_the_file_and_count_only_for_the_answer_that_was_read() {
     let longer = fs::read(&path).unwrap();
     assert!(longer.starts_with(&saved) && encoding_rs::WINDOWS_1251.decode(&longer).0.contains("why;;2;;иначе;"));
     assert_eq!(graded("=так"), Some(7.0));
-    assert!(PointsFile::read(dir.path(), b';').unwrap().entries(&[("bo", "Bo")]).is_err());
+    assert!(PointsFile::read(dir.path(), b';', &[]).unwrap().entries(&[("bo", "Bo")]).is_err());
+}
+
+#[test]
+fn a_file_of_russian_excel_with_one_short_name_is_read_and_its_encoding_named() {
+    let dir = tempfile::tempdir().unwrap();
+    let saved = encoding_rs::WINDOWS_1251.encode("student;item;points;comment;folder\nЯн Ли;total;3;да;\n").0;
+    fs::write(dir.path().join(FILE), saved).unwrap();
+    let students = [("yan-li", "Ян Ли")];
+
+    let file = PointsFile::read(dir.path(), b';', &students).unwrap();
+
+    let entries = file.entries(&students).unwrap();
+    assert_eq!((entries[0].folder.as_str(), entries[0].comment.as_str()), ("yan-li", "да"));
+    assert!(file.notice().unwrap().en().contains("points.csv is not Unicode, and was read as windows-1251"));
 }
 
 #[test]
@@ -158,7 +172,7 @@ fn one_row_decides_the_submissions_that_its_group_had() {
     let path = dir.path().join(FILE);
     let marks = |names: &[&str]| {
         let outcomes = Vec::from_iter(names.iter().map(|name| with_cause(name, CauseKind::NotRun)));
-        let file = PointsFile::read(dir.path(), b',').unwrap();
+        let file = PointsFile::read(dir.path(), b',', &[]).unwrap();
         let entries = file.entries(&[("bo", "bo")]).unwrap();
         let decided = Vec::from_iter(outcomes.iter().map(|own| final_mark(own.clone(), &entries, None)));
         let review = crate::review::groups(&outcomes, &decided, 6);

@@ -10,7 +10,7 @@ use labrun_topology::ConfigFile;
 
 use super::content::{Content, Handout, LARGEST_TEXT, Origin, text_of};
 use super::likeness::{Name, Unused, assign, assign_documents};
-use super::several;
+use super::several::{self, Several};
 use super::unpack::folder::{Budget, copy_file};
 use super::unpack::{UnpackError, files};
 
@@ -44,8 +44,8 @@ pub struct HandedIn {
     pub notes: Vec<Text>,
     /// Why a person must decide which files are meant.
     pub doubts: Vec<Text>,
-    /// The text of the only wanted file, if it is made of several.
-    pub joined: Option<String>,
+    /// The only wanted file, if it is made of several.
+    joined: Option<Several>,
 }
 
 /// The files of a submission.
@@ -98,7 +98,7 @@ impl HandedIn {
     /// Gives the wanted file in the `project` the text of all that it is made of.
     pub fn write_joined(&self, project: &Path) -> Result<(), labrun_report::ReportError> {
         match (&self.joined, self.files.first()) {
-            (Some(text), Some((wanted, _))) => labrun_report::put(&project.join(wanted), text.as_bytes()),
+            (Some(several), Some((wanted, _))) => labrun_report::put(&project.join(wanted), several.text.as_bytes()),
             _ => Ok(()),
         }
     }
@@ -124,6 +124,14 @@ impl HandedIn {
 
     fn file(&self, path: &str) -> Option<&Path> {
         self.files.iter().find(|(own, _)| own == path).map(|(_, file)| file.as_path())
+    }
+
+    /// The student's files of which the wanted one at this path is made.
+    pub fn sources(&self, path: &str) -> Vec<&Path> {
+        match (self.file(path), &self.joined) {
+            (Some(_), Some(several)) => several.files.iter().map(PathBuf::as_path).collect(),
+            (file, _) => file.into_iter().collect(),
+        }
     }
 
     /// Why a step cannot run the file that was handed in for this path.
@@ -156,9 +164,9 @@ impl Supplied {
         let names = listed(&names);
         HandedIn {
             dir: found.dir,
-            files: vec![(wanted.clone(), several.first)],
+            files: vec![(wanted.clone(), several.files[0].clone())],
             notes: vec![text!("вместо {wanted} прочитано: {names}", "read as {wanted}: {names}")],
-            joined: Some(several.text),
+            joined: Some(several),
             ..HandedIn::default()
         }
     }

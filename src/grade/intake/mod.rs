@@ -3,6 +3,7 @@
 pub mod assemble;
 pub(crate) mod content;
 pub(crate) mod env_template;
+pub(crate) mod guessed;
 pub mod identity;
 mod likeness;
 mod metadata;

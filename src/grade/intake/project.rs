@@ -31,6 +31,8 @@ pub struct Chosen {
     pub older: Vec<PathBuf>,
     /// Whether it is not clear which of several projects is the latest.
     pub is_unclear: bool,
+    /// Why a person decides if any of its checks fails.
+    pub doubts_if_failed: Vec<Text>,
 }
 
 struct Candidate {
@@ -154,6 +156,7 @@ fn latest(
         dir: first.dir,
         older: others.into_iter().map(|other| other.dir).collect(),
         is_unclear,
+        doubts_if_failed: Vec::new(),
     })
 }
 

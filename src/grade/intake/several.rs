@@ -14,8 +14,8 @@ use super::unpack::files;
 pub struct Several {
     /// Their paths in the submission, in order.
     pub names: Vec<String>,
-    /// The first of them.
-    pub first: PathBuf,
+    /// The files themselves. There is at least one.
+    pub files: Vec<PathBuf>,
     /// All as one file.
     pub text: String,
 }
@@ -61,7 +61,7 @@ pub fn join(parts: &[(PathBuf, u64)], handout: &Handout, found: Option<&Path>) -
     if text.len() as u64 > LARGEST_TEXT {
         return None;
     }
-    Some(Several { names, first: all.first()?.path.clone(), text })
+    Some(Several { names, files: all.into_iter().map(|file| file.path).collect(), text })
 }
 
 /// The student's own files with SQL, each content once.

@@ -7,7 +7,7 @@ pub mod total;
 use std::path::{Path, PathBuf};
 
 use labrun_lab::model::Lang;
-use labrun_lab::{locale, text};
+use labrun_lab::{Text, locale, text};
 use labrun_report::put;
 
 use crate::copies::same_answers;
@@ -60,6 +60,7 @@ pub fn publish(
         None => results.outcomes = results.outcomes.drain(..).map(|outcome| final_mark(outcome, &[], None)).collect(),
     }
     if let (Some(sheet), Some(path)) = (&mut sheet, settings.sheet) {
+        results.notices.extend_from_slice(sheet.notices());
         let mut entered = Entered::read(to);
         fill(sheet, &assignments, &mut results, &mut entered, settings.replace);
         entered.write(to)?;
@@ -77,14 +78,18 @@ fn apply_decisions(to: &Path, results: &mut Results, separator: u8, parts: &[Pat
     let known = results.outcomes.iter().map(|outcome| (outcome.folder.as_str(), outcome.student.as_str()));
     let students: Vec<(&str, &str)> =
         known.chain(results.missing().into_iter().map(|name| (name.as_str(), name.as_str()))).collect();
-    let file = PointsFile::read(to, separator)?;
+    let file = PointsFile::read(to, separator, &students)?;
     let mut entries = file.entries(&students)?;
+    let mut notices: Vec<Text> = file.notice().into_iter().collect();
     for part in parts.iter().filter(|part| part.canonicalize().ok() != to.canonicalize().ok()) {
         // The instructor can give the same file to several parts.
-        let mut own = PointsFile::read(part, separator)?.entries(&students)?;
+        let of_part = PointsFile::read(part, separator, &students)?;
+        notices.extend(of_part.notice());
+        let mut own = of_part.entries(&students)?;
         own.retain(|entry| !entries.contains(entry));
         entries.extend(own);
     }
+    results.notices.extend(notices);
 
     let decided = Vec::from_iter(results.outcomes.iter().map(|own| final_mark(own.clone(), &entries, results.maximum)));
     results.review = review::groups(&results.outcomes, &decided, results.maximum.unwrap_or_default());

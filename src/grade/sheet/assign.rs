@@ -116,10 +116,7 @@ impl Sheet {
     /// With anonymous marking, files are named like the identifier: `Participant`.
     fn is_named(&self, row: usize, student: &str) -> bool {
         let word = moodle::participant(self.table.cell(row, self.layout.id)).map(|(word, _)| compact(word));
-        let name = self.name(row);
-        agree(student, &name)
-            || self.table.other_readings(&name).iter().any(|name| agree(student, name))
-            || word.is_some_and(|word| compact(student).ends_with(&word))
+        agree(student, &self.name(row)) || word.is_some_and(|word| compact(student).ends_with(&word))
     }
 
     pub(super) fn numbered(&self, number: u64) -> Vec<usize> {

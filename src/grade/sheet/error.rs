@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 
 /// Why a sheet cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -74,4 +74,21 @@ pub enum SheetError {
         "{} needs a column `team` or `group_name`, and a column `student`, `name`, `email`, `login_id` or `canvas_user_id`",
         .0.display()))]
     Teams(PathBuf),
+    /// Another error, which a wrong guess of the encoding can have caused.
+    #[error("{error}; {notice}")]
+    InGuessedEncoding {
+        /// The error.
+        error: Box<SheetError>,
+        /// The line that names the encoding.
+        notice: Text,
+    },
+}
+
+impl SheetError {
+    pub(super) fn with_notice(self, notice: Option<Text>) -> SheetError {
+        match notice {
+            Some(notice) => SheetError::InGuessedEncoding { error: Box::new(self), notice },
+            None => self,
+        }
+    }
 }

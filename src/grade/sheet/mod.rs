@@ -9,10 +9,10 @@ mod maximum;
 mod moodle;
 mod moodle_titles;
 mod names;
+mod reading;
 mod table;
 mod teams;
 
-use std::collections::HashSet;
 use std::path::Path;
 
 use labrun_lab::model::Text;
@@ -67,31 +67,44 @@ pub struct Sheet {
     teams: Teams,
     /// The digest of the table as it was read.
     digest: String,
+    notices: Vec<Text>,
 }
 
 impl Sheet {
     /// Reads a sheet. `column` is the title of the column for the marks, or a part of it. `teams` is a list of the members of
-    /// teams.
-    pub fn read(path: &Path, column: Option<&str>, teams: Option<&Path>) -> Result<Sheet, SheetError> {
-        let titles = moodle_titles::ALL.iter().flat_map(|titles| titles.split('|')).chain(canvas::TITLES);
-        let titles: HashSet<String> = titles.map(title).collect();
-        let table = Table::read(path, |cell| titles.contains(&title(cell)));
+    /// teams. `students` are the names of the submissions.
+    pub fn read(
+        path: &Path,
+        column: Option<&str>,
+        teams: Option<&Path>,
+        students: &[&str],
+    ) -> Result<Sheet, SheetError> {
+        let titles: Vec<&str> =
+            moodle_titles::ALL.iter().flat_map(|titles| titles.split('|')).chain(canvas::TITLES).collect();
+        let table = Table::read(path, &titles, students);
         let mut table = table.map_err(|why| SheetError::Unreadable { path: path.to_owned(), why })?;
         // Both systems import only files that begin with the header.
         table.preamble.clear();
-        if matches!(table.header.as_slice(), [only] if only.contains([',', ';'])) {
-            return Err(SheetError::OneColumn(path.to_owned()));
-        }
-        let layout = match canvas::layout(&table, column)? {
-            Some(layout) => Some(layout),
-            None => moodle::layout(&table, column)?,
-        };
-        let layout =
-            layout.ok_or_else(|| SheetError::Unknown { path: path.to_owned(), header: table.header.join(", ") })?;
+
+        let notice = table.notice(path);
+        let layout = find_layout(&table, path, column).map_err(|error| error.with_notice(notice.clone()))?;
         let digest = crate::digest::digest(&table.content());
-        let mut sheet = Sheet { table, layout, teams: Teams::default(), digest };
-        sheet.teams = teams.map_or_else(|| Ok(Teams::of_sheet(&sheet)), |path| Teams::read(path, &sheet))?;
+        let mut sheet = Sheet { table, layout, teams: Teams::default(), digest, notices: notice.into_iter().collect() };
+        match teams {
+            Some(path) => {
+                let list = teams::read_list(path, &sheet, students)?;
+                sheet.notices.extend(list.notice(path));
+                sheet.teams =
+                    Teams::of_list(&list, path, &sheet).map_err(|error| error.with_notice(list.notice(path)))?;
+            }
+            None => sheet.teams = Teams::of_sheet(&sheet),
+        }
         Ok(sheet)
+    }
+
+    /// The lines that name the guessed encodings of the sheet and of the list of teams.
+    pub fn notices(&self) -> &[Text] {
+        &self.notices
     }
 
     /// The name of the student in a row; with anonymous marking, the identifier.
@@ -138,6 +151,17 @@ impl Sheet {
     pub fn content(&self) -> Vec<u8> {
         self.table.content()
     }
+}
+
+fn find_layout(table: &Table, path: &Path, column: Option<&str>) -> Result<Layout, SheetError> {
+    if matches!(table.header.as_slice(), [only] if only.contains([',', ';'])) {
+        return Err(SheetError::OneColumn(path.to_owned()));
+    }
+    if let Some(layout) = canvas::layout(table, column)? {
+        return Ok(layout);
+    }
+    let layout = moodle::layout(table, column)?;
+    layout.ok_or_else(|| SheetError::Unknown { path: path.to_owned(), header: table.header.join(", ") })
 }
 
 #[cfg(test)]

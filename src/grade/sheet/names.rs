@@ -9,11 +9,16 @@ fn folded(name: &str) -> String {
 
 /// The words of a name in alphabetical order, because some systems write the family name first.
 pub fn words(name: &str) -> Vec<String> {
-    let folded = folded(name);
-    let words = folded.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
-    let mut words: Vec<String> = words.map(str::to_owned).collect();
+    let mut words = words_in_order(name);
     words.sort();
     words
+}
+
+/// The words of a text in lower case and without accents.
+pub fn words_in_order(text: &str) -> Vec<String> {
+    let folded = folded(text);
+    let words = folded.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    words.map(str::to_owned).collect()
 }
 
 /// Only the letters and digits of a name, as Canvas writes it: `ivanovaanna`.

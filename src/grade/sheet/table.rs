@@ -1,15 +1,15 @@
 //! A CSV file that keeps its form: encoding, separator, line ends and the lines above the header.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use encoding_rs::{
-    EUC_KR, Encoding, GBK, IBM866, KOI8_R, MACINTOSH, SHIFT_JIS, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1250, WINDOWS_1251,
-    WINDOWS_1252, WINDOWS_1253, WINDOWS_1254, WINDOWS_1256, WINDOWS_1257, X_MAC_CYRILLIC,
-};
-use labrun_lab::locale::encoding::decode;
-use labrun_lab::localized;
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use labrun_lab::locale::encoding::{self, Decoded};
+use labrun_lab::{Text, localized};
+
+use super::reading::decode_table;
 
 /// The largest file.
 const MAX_BYTES: u64 = 32 << 20;
@@ -18,23 +18,6 @@ const FIRST_ROWS: usize = 30;
 const FIRST_BYTES: usize = 64 << 10;
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 const SEPARATORS: [u8; 4] = *b",;\t|";
-/// Spreadsheets save CSV files in the code page of their system, and do not say which.
-static CODE_PAGES: [&Encoding; 14] = [
-    WINDOWS_1251,
-    WINDOWS_1252,
-    WINDOWS_1250,
-    WINDOWS_1253,
-    WINDOWS_1254,
-    WINDOWS_1256,
-    WINDOWS_1257,
-    X_MAC_CYRILLIC,
-    MACINTOSH,
-    IBM866,
-    KOI8_R,
-    SHIFT_JIS,
-    GBK,
-    EUC_KR,
-];
 
 /// A table.
 #[derive(Debug, Clone)]
@@ -60,43 +43,27 @@ impl Table {
     }
 
     /// Reads a file; see [`Table::parse`].
-    pub fn read(path: &Path, is_title: impl Fn(&str) -> bool) -> Result<Table, String> {
+    pub fn read(path: &Path, titles: &[&str], names: &[&str]) -> Result<Table, String> {
         let mut bytes = Vec::new();
         let read = File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes));
         read.map_err(|error| error.to_string())?;
         if bytes.len() as u64 > MAX_BYTES {
             return Err(localized!("файл больше {} МиБ", "it is larger than {} MiB", MAX_BYTES >> 20));
         }
-        Table::parse(&bytes, is_title)
+        Table::parse(&bytes, titles, names)
     }
 
-    /// The encoding, the separator and the header are those with which a row has the most known titles. Without any, the
-    /// header is the first of the rows with the most cells.
-    pub fn parse(bytes: &[u8], is_title: impl Fn(&str) -> bool) -> Result<Table, String> {
-        let (likely, has_byte_order_mark) = (decode(bytes).encoding, Encoding::for_bom(bytes).is_some());
-        if bytes.starts_with(b"{\\rtf") || (bytes.contains(&0) && likely != UTF_16LE && likely != UTF_16BE) {
+    /// `titles` are those that its columns can have, and `names` those of the people who are expected in it.
+    pub fn parse(bytes: &[u8], titles: &[&str], names: &[&str]) -> Result<Table, String> {
+        let Decoded { text, encoding } = decode_table(bytes, &[titles, names].concat());
+        let has_byte_order_mark = Encoding::for_bom(bytes).is_some();
+        if bytes.starts_with(b"{\\rtf") || (bytes.contains(&0) && encoding != UTF_16LE && encoding != UTF_16BE) {
             return Err(localized!(
                 "это не файл CSV; книгу Excel или LibreOffice сохраните как CSV в UTF-8",
                 "it is not a CSV file; save a workbook of Excel or LibreOffice as CSV in UTF-8"
             ));
         }
-        let others = CODE_PAGES.iter().copied().filter(|_| !has_byte_order_mark && likely != UTF_8);
-        let mut best = ((0, 0), likely, b',', 0);
-        for encoding in std::iter::once(likely).chain(others) {
-            let start = encoding.decode(&bytes[..bytes.len().min(FIRST_BYTES)]).0;
-            for separator in SEPARATORS {
-                for (place, row) in records(&start, separator).take(FIRST_ROWS).enumerate() {
-                    let titles = row.iter().filter(|cell| is_title(cell)).count();
-                    let score =
-                        (if titles > 1 { titles } else { 0 }, row.iter().filter(|cell| !cell.is_empty()).count());
-                    if score > best.0 {
-                        best = (score, encoding, separator, place);
-                    }
-                }
-            }
-        }
-        let (_, encoding, separator, place) = best;
-        let text = encoding.decode(bytes).0;
+        let (separator, place) = find_header(&text, titles);
         if let Some(line) = unclosed_quote(&text, separator.into()) {
             return Err(localized!("в строке {line} не закрыта кавычка", "a quote in line {line} is not closed"));
         }
@@ -127,10 +94,9 @@ impl Table {
         self.rows[row].get(column).map_or("", |cell| cell.trim())
     }
 
-    /// What a text of this table says in the other code pages. Titles in English do not reveal the right one.
-    pub fn other_readings(&self, text: &str) -> Vec<String> {
-        let pages = CODE_PAGES.iter().filter(|_| self.encoding.is_single_byte());
-        pages.map(|page| page.decode(&self.encoding.encode(text).0).0.into_owned()).collect()
+    /// The line for the instructor if the encoding of the table, which is in this file, is a guess.
+    pub fn notice(&self, path: &Path) -> Option<Text> {
+        encoding::notice(&path.display().to_string(), self.encoding)
     }
 
     /// Sets a cell.
@@ -167,6 +133,27 @@ impl Table {
         }
         text.chars().map(|letter| if is_missing(letter.encode_utf8(&mut [0; 4])) { '?' } else { letter }).collect()
     }
+}
+
+/// The separator and the place of the row that has the most known titles. Without any, the header is the first of the rows
+/// with the most cells.
+fn find_header(text: &str, titles: &[&str]) -> (u8, usize) {
+    let titles: HashSet<String> = titles.iter().copied().map(title).collect();
+    let start = &text[..text.floor_char_boundary(FIRST_BYTES)];
+
+    let mut best_score = (0, 0);
+    let mut best = (b',', 0);
+    for separator in SEPARATORS {
+        for (place, row) in records(start, separator).take(FIRST_ROWS).enumerate() {
+            let known = row.iter().filter(|cell| titles.contains(&title(cell))).count();
+            let score = (if known > 1 { known } else { 0 }, row.iter().filter(|cell| !cell.is_empty()).count());
+            if score > best_score {
+                best_score = score;
+                best = (separator, place);
+            }
+        }
+    }
+    best
 }
 
 fn records(text: &str, separator: u8) -> impl Iterator<Item = Vec<String>> {

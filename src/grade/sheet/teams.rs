@@ -40,17 +40,13 @@ impl Teams {
         teams
     }
 
-    /// Reads a list with a row for each member.
-    pub fn read(path: &Path, sheet: &Sheet) -> Result<Teams, SheetError> {
-        let known: Vec<String> =
-            TEAM.iter().chain(&NUMBER).chain(&LOGIN).chain(&NAME).map(|text| title(text)).collect();
-        let list = Table::read(path, |cell| known.contains(&title(cell)));
-        let list = list.map_err(|why| SheetError::Unreadable { path: path.to_owned(), why })?;
+    /// The teams in a list with a row for each member.
+    pub fn of_list(list: &Table, path: &Path, sheet: &Sheet) -> Result<Teams, SheetError> {
         let has_members = !list.columns(NUMBER.into_iter().chain(LOGIN).chain(NAME)).is_empty();
         let team = TEAM.iter().find_map(|title| list.column(title)).filter(|_| has_members);
         let team = team.ok_or_else(|| SheetError::Teams(path.to_owned()))?;
         let columns = [list.columns(NUMBER), list.columns(LOGIN), list.columns(NAME)];
-        let further = further_members(&list);
+        let further = further_members(list);
         let (mut teams, mut last_team) = (Teams::default(), "");
         for row in 0..list.rows.len() {
             let first =
@@ -108,6 +104,14 @@ impl Teams {
         let is_it = |(own, team): &(&String, &Team)| team.rows.contains(&row) && name.starts_with(&compact(own));
         self.0.iter().find(is_it).map(|(own, _)| own.clone())
     }
+}
+
+/// Reads the list of teams. It has the names of people in the sheet, and of the teams among the `submissions`.
+pub fn read_list(path: &Path, sheet: &Sheet, submissions: &[&str]) -> Result<Table, SheetError> {
+    let titles = [&TEAM[..], &NUMBER, &LOGIN, &NAME].concat();
+    let people = sheet.others(&[]);
+    let names: Vec<&str> = people.iter().map(String::as_str).chain(submissions.iter().copied()).collect();
+    Table::read(path, &titles, &names).map_err(|why| SheetError::Unreadable { path: path.to_owned(), why })
 }
 
 /// A team can also have one row, in which further members have titles such as `student 2`.

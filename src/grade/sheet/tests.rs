@@ -17,7 +17,16 @@ fn with_teams(content: impl AsRef<[u8]>, column: Option<&str>, teams: Option<&st
     let [path, list] = ["sheet.csv", "teams.csv"].map(|name| dir.path().join(name));
     std::fs::write(&path, content).unwrap();
     std::fs::write(&list, teams.unwrap_or_default()).unwrap();
-    Sheet::read(&path, column, teams.map(|_| list.as_path()))
+    Sheet::read(&path, column, teams.map(|_| list.as_path()), &[])
+}
+
+/// A sheet for the submission of this student.
+fn sheet_for(student: &str, content: &[u8], teams: Option<&[u8]>) -> Sheet {
+    let dir = tempfile::tempdir().unwrap();
+    let [path, list] = ["sheet.csv", "teams.csv"].map(|name| dir.path().join(name));
+    std::fs::write(&path, content).unwrap();
+    std::fs::write(&list, teams.unwrap_or_default()).unwrap();
+    Sheet::read(&path, None, teams.map(|_| list.as_path()), &[student]).unwrap()
 }
 
 fn sheet(content: impl AsRef<[u8]>) -> Result<Sheet, SheetError> {
@@ -185,13 +194,35 @@ const ENGLISH: &str = "Identifier,Full name,Grade,Maximum grade,Feedback comment
 
 #[test]
 fn names_below_english_titles_can_have_any_code_page() {
-    for (name, page) in [("Ayşe Yıldız", encoding_rs::WINDOWS_1254), ("Анна Яшина", X_MAC_CYRILLIC)] {
+    for (name, page) in
+        [("Ayşe Yıldız", encoding_rs::WINDOWS_1254), ("Анна Яшина", X_MAC_CYRILLIC), ("Ян Ли", WINDOWS_1251)]
+    {
         let content = page.encode(&ENGLISH.replace("Anna Lee", name)).0.into_owned();
-        let sheet = sheet(&content).unwrap();
+        let sheet = sheet_for(name, &content, None);
+        assert!(sheet.notices()[0].en().contains(page.name()), "{name}");
         assert_eq!((sheet.assign(name, &moodle(1)).rows, sheet.content()), (vec![0], content));
     }
     let lost = sheet(ENGLISH.replace("Anna Lee", "???? ??")).unwrap().assign("Анна Ли", &moodle(1));
     assert!(format!("{:?}", lost.conflict).contains("encoding"));
+}
+
+#[test]
+fn a_short_russian_name_is_recognised_in_any_form_that_is_known() {
+    let content = ENGLISH.replace("Anna Lee", "Ли Ян");
+    let of_canvas = sheet_for("лиян", &WINDOWS_1251.encode(&content).0, None);
+    assert_eq!(of_canvas.name(0), "Ли Ян");
+
+    let list = WINDOWS_1251.encode("team,student\nT1,Ян Ли\n").0;
+    let with_team = sheet_for("T1", content.as_bytes(), Some(&list));
+    assert_eq!(with_team.assign("T1", &Identity::Name).rows, [0]);
+    let [notice] = with_team.notices() else { panic!("only the list is not Unicode") };
+    assert!(notice.en().contains("teams.csv is not Unicode, and was read as windows-1251"));
+}
+
+#[test]
+fn a_refusal_names_a_guessed_encoding() {
+    let error = sheet(WINDOWS_1251.encode("Фамилия;Имя;Оценка\nИванова;Анна;5").0).unwrap_err();
+    assert!(error.to_string().contains("was read as windows-1251"), "{error}");
 }
 
 #[test]

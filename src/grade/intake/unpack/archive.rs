@@ -1,16 +1,17 @@
 //! Reads archives: zip and tar, and everything that `bsdtar` converts to tar.
 
 use std::fs::File;
-use std::io::{BufReader, Read, Seek, SeekFrom};
+use std::io::{BufReader, Read};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, SystemTime};
 
+use encoding_rs::Encoding;
 use flate2::read::MultiGzDecoder;
 use zip::result::ZipError;
 
-use super::folder::{Budget, Entry, create_folder, write};
-use super::{UnpackError, encoding};
+use super::folder::{Budget, Entry, MAX_BYTES, MAX_FILES, create_folder, write};
+use super::{UnpackError, names};
 
 /// The program that reads other formats (package libarchive-tools).
 const CONVERTER: &str = "bsdtar";
@@ -48,22 +49,20 @@ pub fn unpack(path: &Path, format: Format, folder: &Path, budget: &mut Budget) -
     let open = || File::open(path).map_err(|source| UnpackError::of_file(path, source));
     match format {
         Format::Zip => unzip(open()?, folder, budget),
-        Format::Tar => untar(open()?, folder, budget),
+        Format::Tar => untar(open, folder, budget),
         Format::Gzip => {
+            let decompressed = || open().map(|file| MultiGzDecoder::new(BufReader::new(file)));
             let mut start = Vec::new();
-            let read = MultiGzDecoder::new(open()?).take(512).read_to_end(&mut start);
+            let read = decompressed()?.take(512).read_to_end(&mut start);
             read.map_err(|error| UnpackError::Damaged(error.to_string()))?;
-            let mut file = open()?;
-            file.seek(SeekFrom::Start(0)).map_err(|source| UnpackError::of_file(path, source))?;
-            let mut content = MultiGzDecoder::new(BufReader::new(file));
             if start.get(257..262) == Some(b"ustar") {
-                return untar(content, folder, budget);
+                return untar(decompressed, folder, budget);
             }
             // A single compressed file.
             let name = path.file_stem().unwrap_or_default().to_string_lossy();
-            write(folder, &Entry { path: &name, is_program: false, modified: None }, &mut content, budget)
+            write(folder, &Entry { path: &name, is_program: false, modified: None }, &mut decompressed()?, budget)
         }
-        Format::Other => convert(path, folder, budget),
+        Format::Other => untar(|| Converter::start(path).map(BufReader::new), folder, budget),
     }
 }
 
@@ -73,10 +72,10 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
         error => UnpackError::Damaged(error.to_string()),
     };
     let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(damaged)?;
+    let encoding = names::guess_encoding(archive.file_names_raw());
     for place in 0..archive.len() {
         let mut file = archive.by_index(place).map_err(damaged)?;
-        let raw = file.name_raw();
-        let name = encoding::name(raw, || file.name().map_or_else(|_| encoding::western(raw), String::from));
+        let name = names::decoded(file.name_raw(), || encoding);
         if file.is_dir() {
             create_folder(folder, &name, budget)?;
         }
@@ -96,13 +95,19 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
     Ok(())
 }
 
-fn untar(content: impl Read, folder: &Path, budget: &mut Budget) -> Result<(), UnpackError> {
+/// `open` gives the tar from its start.
+fn untar<R: Read>(
+    open: impl Fn() -> Result<R, UnpackError>,
+    folder: &Path,
+    budget: &mut Budget,
+) -> Result<(), UnpackError> {
     let damaged = |error: std::io::Error| UnpackError::Damaged(error.to_string());
-    let mut archive = tar::Archive::new(content);
+    let mut archive = tar::Archive::new(open()?);
+    let mut encoding = None;
     for entry in archive.entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let bytes = entry.path_bytes().into_owned();
-        let name = encoding::name(&bytes, || encoding::western(&bytes));
+        let name = names::decoded(&bytes, || encoding.get_or_insert_with(|| encoding_of_tar(open().ok(), &bytes)));
         if entry.header().entry_type().is_dir() {
             create_folder(folder, &name, budget)?;
         }
@@ -116,26 +121,48 @@ fn untar(content: impl Read, folder: &Path, budget: &mut Budget) -> Result<(), U
     Ok(())
 }
 
+/// The encoding of a tar in which `name` is not UTF-8. A tar has no list of its names, so it is read a second time, but no
+/// further than a submission can be unpacked.
+fn encoding_of_tar(content: Option<impl Read>, name: &[u8]) -> &'static Encoding {
+    let mut all = vec![name.to_vec()];
+    if let Some(content) = content {
+        let mut archive = tar::Archive::new(content.take(MAX_BYTES));
+        let entries = archive.entries().into_iter().flatten().map_while(Result::ok).take(MAX_FILES);
+        all.extend(entries.map(|entry| entry.path_bytes().into_owned()).filter(|other| other != name));
+    }
+    names::guess_encoding(all.iter().map(Vec::as_slice))
+}
+
 fn time(seconds: i64) -> Option<SystemTime> {
     SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(u64::try_from(seconds).ok()?))
 }
 
-/// Has the archive converted to tar, so that the same limits apply.
-fn convert(path: &Path, folder: &Path, budget: &mut Budget) -> Result<(), UnpackError> {
-    let mut source = std::ffi::OsString::from("@");
-    source.push(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
-    let mut command = Command::new(CONVERTER);
-    command.args(["-cf", "-"]).arg(source).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = command.spawn().map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => UnpackError::NoProgram,
-        _ => UnpackError::Damaged(format!("{CONVERTER}: {error}")),
-    })?;
-    let unpacked = match child.stdout.take() {
-        Some(content) => untar(BufReader::new(content), folder, budget),
-        None => Ok(()),
-    };
-    // It waits forever if nobody reads its output.
-    let _ = child.kill();
-    let _ = child.wait();
-    unpacked
+/// The program that converts an archive to tar, so that the same limits apply. Reading gives its output.
+struct Converter(Child);
+
+impl Converter {
+    fn start(path: &Path) -> Result<Converter, UnpackError> {
+        let mut source = std::ffi::OsString::from("@");
+        source.push(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
+        let mut command = Command::new(CONVERTER);
+        command.args(["-cf", "-"]).arg(source).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.spawn().map(Converter).map_err(|error| match error.kind() {
+            std::io::ErrorKind::NotFound => UnpackError::NoProgram,
+            _ => UnpackError::Damaged(format!("{CONVERTER}: {error}")),
+        })
+    }
+}
+
+impl Read for Converter {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        self.0.stdout.as_mut().map_or(Ok(0), |output| output.read(buffer))
+    }
+}
+
+impl Drop for Converter {
+    fn drop(&mut self) {
+        // It waits forever if nobody reads its output.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
 }

@@ -1,8 +1,8 @@
 //! Unpacks a submission, with the archives in it.
 
 mod archive;
-mod encoding;
 pub mod folder;
+mod names;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -127,7 +127,9 @@ pub fn files(folder: &Path) -> Vec<PathBuf> {
 
 #[cfg(test)]
 mod tests {
+    use std::ffi::OsStr;
     use std::io::Write;
+    use std::os::unix::ffi::OsStrExt;
 
     use super::*;
 
@@ -163,6 +165,33 @@ mod tests {
         packed.write_all(&tar).unwrap();
         let outer = zip(&[("lab.tar.gz", &packed.finish().unwrap()), ("report.docx", &zip(&[("a.xml", b"")]))]);
         assert_eq!(unpacked("a.zip", &outer).unwrap(), ["lab/x/lab/docker-compose.yml", "report.docx"]);
+    }
+
+    #[test]
+    fn the_code_page_of_names_is_guessed_from_all_of_them() {
+        // By itself, the first name would be read as Windows-1252.
+        let names = ["в.sql", "Работа/ответы.txt"];
+        let stored = names.map(|name| encoding_rs::IBM866.encode(name).0);
+
+        let mut tar = tar::Builder::new(Vec::new());
+        for name in &stored {
+            let mut header = tar::Header::new_gnu();
+            header.set_size(0);
+            header.set_mode(0o644);
+            tar.append_data(&mut header, OsStr::from_bytes(name), &b""[..]).unwrap();
+        }
+
+        // The writer of zip accepts only UTF-8, so the bytes replace placeholders.
+        let placeholders = ["?".repeat(stored[0].len()), "!".repeat(stored[1].len())];
+        let mut packed = zip(&[(&placeholders[0], b""), (&placeholders[1], b"")]);
+        for (placeholder, name) in placeholders.iter().zip(&stored) {
+            while let Some(at) = packed.windows(name.len()).position(|bytes| bytes == placeholder.as_bytes()) {
+                packed[at..at + name.len()].copy_from_slice(name);
+            }
+        }
+
+        assert_eq!(unpacked("a.tar", &tar.into_inner().unwrap()).unwrap(), [names[1], names[0]]);
+        assert_eq!(unpacked("a.zip", &packed).unwrap(), [names[1], names[0]]);
     }
 
     #[test]
