@@ -6,6 +6,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use walkdir::{DirEntry, WalkDir};
+
 use super::UnpackError;
 
 /// The maximum total size of a submission's files.
@@ -14,6 +16,8 @@ pub const MAX_BYTES: u64 = 256 << 20;
 pub const MAX_FILES: usize = 10_000;
 /// The longest name of a file in bytes, as most file systems allow it.
 const LONGEST_NAME: usize = 255;
+/// Without a limit, the deeply nested folders of one submission could use up the descriptors of the whole process.
+const MAX_OPEN_FOLDERS: usize = 16;
 
 /// Files and folders that systems and programs add, and that no project needs.
 const NOISE: [&str; 7] = ["__MACOSX", ".DS_Store", "Thumbs.db", "desktop.ini", ".git", ".venv", "node_modules"];
@@ -97,23 +101,30 @@ pub fn within(path: &str) -> Option<PathBuf> {
 
 /// Copies a folder. Symbolic links are left out, because they can lead outside.
 pub fn copy(from: &Path, to: &Path, budget: &mut Budget) -> Result<(), UnpackError> {
-    let mut folders = vec![from.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).map_err(|source| UnpackError::of_file(&folder, source))? {
-            let entry = entry.map_err(|source| UnpackError::of_file(&folder, source))?;
-            let path = entry.path();
-            let failed = |source| UnpackError::of_file(&path, source);
-            let kind = entry.file_type().map_err(failed)?;
-            let relative = path.strip_prefix(from).unwrap_or(&path).to_string_lossy().into_owned();
-            if kind.is_dir() && within(&relative).is_some() {
-                create_folder(to, &relative, budget)?;
-                folders.push(path);
-            } else if kind.is_file() {
-                copy_file(&path, to, &relative, budget)?;
-            }
+    let name_of =
+        |entry: &DirEntry| entry.path().strip_prefix(from).unwrap_or(entry.path()).to_string_lossy().into_owned();
+    for entry in
+        walk(from).into_iter().filter_entry(|entry| !entry.file_type().is_dir() || within(&name_of(entry)).is_some())
+    {
+        let entry = entry.map_err(|error| unreadable(error, from))?;
+        if entry.file_type().is_dir() {
+            create_folder(to, &name_of(&entry), budget)?;
+        } else if entry.file_type().is_file() {
+            copy_file(entry.path(), to, &name_of(&entry), budget)?;
         }
     }
     Ok(())
+}
+
+/// Everything below a folder. Symbolic links in it are not followed.
+pub(super) fn walk(folder: &Path) -> WalkDir {
+    WalkDir::new(folder).min_depth(1).max_open(MAX_OPEN_FOLDERS)
+}
+
+fn unreadable(error: walkdir::Error, folder: &Path) -> UnpackError {
+    let path = error.path().unwrap_or(folder).to_owned();
+    // Only a loop has no error of the system, and that takes a link that is followed.
+    UnpackError::of_file(&path, error.into_io_error().unwrap_or_else(|| io::ErrorKind::Other.into()))
 }
 
 /// Copies a file to `folder` under another name.

@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use labrun_lab::localized;
+use walkdir::DirEntry;
 
 use super::identity::{ENDINGS, strip_ignoring_case};
 use archive::Format;
@@ -111,16 +112,9 @@ pub fn is_archive(name: &str) -> bool {
 
 /// All files below a folder, sorted. There are no symbolic links in unpacked folders.
 pub fn files(folder: &Path) -> Vec<PathBuf> {
-    let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            match entry.file_type() {
-                Ok(kind) if kind.is_dir() => folders.push(entry.path()),
-                Ok(kind) if kind.is_file() => files.push(entry.path()),
-                _ => {}
-            }
-        }
-    }
+    let entries = folder::walk(folder).into_iter().flatten();
+    let mut files: Vec<PathBuf> =
+        entries.filter(|entry| entry.file_type().is_file()).map(DirEntry::into_path).collect();
     files.sort();
     files
 }
@@ -197,6 +191,23 @@ mod tests {
     #[test]
     fn files_outside_the_folder_are_left_out() {
         assert_eq!(unpacked("a.zip", &zip(&[("../../evil", b"x"), ("a/b", b"y")])).unwrap(), ["a/b"]);
+    }
+
+    #[test]
+    fn links_and_folders_that_no_project_needs_are_not_entered() {
+        let dir = tempfile::tempdir().unwrap();
+        let [from, to, outside] = ["from", "to", "outside"].map(|name| dir.path().join(name));
+        for file in [from.join("a/own"), from.join(".git/config"), outside.join("secret")] {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "").unwrap();
+        }
+        std::os::unix::fs::symlink(&outside, from.join("folder")).unwrap();
+        std::os::unix::fs::symlink(outside.join("secret"), from.join("file")).unwrap();
+
+        unpack(&from, "from", &to, &mut Budget::default()).unwrap();
+
+        assert_eq!(files(&from), [from.join(".git/config"), from.join("a/own")]);
+        assert_eq!(files(&to), [to.join("a/own")]);
     }
 
     #[test]
