@@ -196,10 +196,12 @@ fn better(view: &View, cluster: &Cluster, server: &Server, name: &str, peer: &Pe
     }
     match sites::compare(view, cluster, request, name) {
         Ordering::Less => return None,
-        Ordering::Greater if sites::is_worth_waiting_for(view, peer, now) => {
-            return Some(format!("{name} has the same WAL position, and is at the preferred site"));
+        // The wait has a limit, so that member's priority must not prolong it.
+        Ordering::Greater => {
+            let why = format!("{name} has the same WAL position, and is at the preferred site");
+            return sites::is_worth_waiting_for(view, peer, now).then_some(why);
         }
-        Ordering::Greater | Ordering::Equal => {}
+        Ordering::Equal => {}
     }
     let mine = MemberData { tags: view.me.tags.clone(), ..Default::default() }.failover_priority();
     (peer.priority > mine).then(|| {

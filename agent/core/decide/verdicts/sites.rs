@@ -120,6 +120,14 @@ mod tests {
     }
 
     #[test]
+    fn a_higher_priority_does_not_prolong_the_wait_for_a_site() {
+        let view = after_the_leader();
+        let favourite = Peer { priority: 9, ..equal() };
+        assert!(!defers(&view, &favourite, NOW + WAIT_IN_A_RACE));
+        assert!(!defers(&view, &Peer { lacks_the_store: true, ..favourite }, NOW));
+    }
+
+    #[test]
     fn the_site_counts_more_than_the_priority_and_less_than_wal() {
         let mut view = after_the_leader();
         set_site(&mut view, "pg1", Some("a"));
