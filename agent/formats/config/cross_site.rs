@@ -75,8 +75,7 @@ impl CrossSite {
             return !(self.is_exclusive() && is_strict);
         };
         match self {
-            CrossSite::Any | CrossSite::Balanced => true,
-            CrossSite::PreferLocal | CrossSite::PreferRemote => standby.is_some(),
+            CrossSite::Any | CrossSite::Balanced | CrossSite::PreferLocal | CrossSite::PreferRemote => true,
             CrossSite::LocalOnly => standby == Some(leader),
             CrossSite::RemoteOnly => standby.is_some_and(|site| site != leader),
         }

@@ -15,14 +15,24 @@ pub fn allows(view: &View, site: Option<&str>) -> bool {
 /// first, which remains so within each site.
 pub fn arrange<'a>(view: &View, standbys: Vec<&'a Member>) -> Vec<&'a Member> {
     let Some(own) = view.me.site.as_deref() else { return standbys };
-    let is_local = |member: &&Member| member.data.site.as_deref() == Some(own);
-    let (local, others): (Vec<_>, Vec<_>) = standbys.iter().copied().partition(is_local);
+    let mut local = Vec::new();
+    let mut remote = Vec::new();
+    let mut without_site = Vec::new();
+    for member in standbys.iter().copied() {
+        match member.data.site.as_deref() {
+            Some(site) if site == own => local.push(member),
+            Some(_) => remote.push(member),
+            None => without_site.push(member),
+        }
+    }
 
+    // A standby without a site, such as one with Patroni 4.1, comes last. It is still better than none.
+    let count = view.settings.sync_node_count;
     let mut arranged = match view.settings.cross_site {
         CrossSite::Any | CrossSite::LocalOnly | CrossSite::RemoteOnly => return standbys,
-        CrossSite::PreferLocal => filled_up(local, others, view.settings.sync_node_count),
-        CrossSite::PreferRemote => filled_up(others, local, view.settings.sync_node_count),
-        CrossSite::Balanced => in_turns(local, others),
+        CrossSite::PreferLocal => filled_up(local, [remote, without_site].concat(), count),
+        CrossSite::PreferRemote => filled_up(remote, [local, without_site].concat(), count),
+        CrossSite::Balanced => [in_turns(local, remote), without_site].concat(),
     };
     // A standby that can take over is worth more than one at the right site.
     arranged.sort_by_key(|member| !member.data.may_lead());
@@ -36,23 +46,19 @@ fn filled_up<'a>(mut preferred: Vec<&'a Member>, reserve: Vec<&'a Member>, count
     preferred
 }
 
-/// The best standby of each site, then the second best, and so on. Those without a site come last.
-fn in_turns<'a>(local: Vec<&'a Member>, others: Vec<&'a Member>) -> Vec<&'a Member> {
-    let mut remote: IndexMap<&str, Vec<&Member>> = IndexMap::new();
-    let mut without_site = Vec::new();
-    for member in others {
-        match &member.data.site {
-            Some(site) => remote.entry(site).or_default().push(member),
-            None => without_site.push(member),
-        }
+/// The best standby of each site, then the second best, and so on.
+fn in_turns<'a>(local: Vec<&'a Member>, remote: Vec<&'a Member>) -> Vec<&'a Member> {
+    let mut by_site: IndexMap<Option<&str>, Vec<&Member>> = IndexMap::new();
+    for member in remote {
+        by_site.entry(member.data.site.as_deref()).or_default().push(member);
     }
 
     let mut turns = Vec::new();
-    for site in remote.into_values().chain([local]) {
+    for site in by_site.into_values().chain([local]) {
         turns.extend(site.into_iter().enumerate());
     }
     turns.sort_by_key(|(turn, _)| *turn);
-    turns.into_iter().map(|(_, member)| member).chain(without_site).collect()
+    turns.into_iter().map(|(_, member)| member).collect()
 }
 
 /// What the operator has to know if the sites keep the leader from doing what the setting says.

@@ -269,6 +269,16 @@ mod tests {
     }
 
     #[test]
+    fn a_preference_takes_a_standby_without_a_site_rather_than_none() {
+        let mut view = on_two_sites(CrossSite::PreferRemote);
+        set_site(&mut view, "pg3", None);
+        set_site(&mut view, "pg4", None);
+        assert_eq!(names(&view), ["pg2"]);
+        set_site(&mut view, "pg2", None);
+        assert_eq!(names(&view), ["pg2"]);
+    }
+
+    #[test]
     fn a_standby_without_a_site_is_neither_local_nor_remote() {
         let mut view = on_two_sites(CrossSite::RemoteOnly);
         set_site(&mut view, "pg3", None);

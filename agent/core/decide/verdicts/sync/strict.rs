@@ -19,9 +19,7 @@ pub fn names(view: &View) -> String {
     let former = view.pg.server.as_ref().map(|server| setting::promise(&server.sync_names).of).unwrap_or_default();
     let known = members().map(|member| &member.name).chain(former.iter()).map(String::as_str);
     let usable = known.filter(|name| !excluded.contains(name) && senders::objection(view, name).is_none());
-    // A mere preference for a site is no reason to keep commits waiting.
-    let is_exclusive = view.settings.cross_site.is_exclusive();
-    let usable = usable.filter(|name| !is_exclusive || cross_site::allows(view, site_of(view, name)));
+    let usable = usable.filter(|name| cross_site::allows(view, site_of(view, name)));
     setting::any_of(&Promise { count: 1, of: usable.chain([NOBODY]).collect() })
 }
 
