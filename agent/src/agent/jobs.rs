@@ -143,10 +143,16 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
             if !exists {
                 initdb::initdb(config, created).await?;
             }
-            if context.pid.is_none() {
-                start_new_cluster(context).await?;
-            }
+            let pid = match context.pid {
+                Some(pid) => pid,
+                None => start_new_cluster(context).await?,
+            };
             initdb::populate(config, settings).await?;
+            if settings.sync_mode.is_strict() {
+                // Only a start makes the setting hold for each commit at once; a reload reaches the processes one by one.
+                stop::stop(config, settings, pid, StopMode::Fast { checkpoint: false }, None).await;
+                start_populated_cluster(context).await?;
+            }
         }
         Some(method) => {
             if !exists {
@@ -162,7 +168,7 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
             initdb::populate(config, settings).await?;
             stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None).await;
             custom::close(config, settings)?;
-            start_new_cluster(context).await?;
+            start_populated_cluster(context).await?;
         }
     }
     datadir::mark_initialising(config, created, true).await
@@ -188,20 +194,31 @@ async fn copy_slots(
 /// A primary starts with its former synchronous_standby_names. Commits wait until the agent has checked them.
 async fn start(context: &Context, how: &StartAs) -> Result<(), Error> {
     let names = match chores::saved_sync_names(&context.config) {
-        Some(names) => names,
+        Some(names) => strict_names(context, names),
         // The file was replaced, as in a new container. The sync key may name standbys, which must miss no commit.
         None if context.settings.sync_mode.is_on() => NOBODY.to_owned(),
         None => chores::sync_names_in_file(&context.config),
     };
-    start_waiting_for(context, how, &names).await
+    start_waiting_for(context, how, &names).await.map(|_| ())
 }
 
 /// There is no standby yet that the commits of `post_bootstrap` could wait for.
-async fn start_new_cluster(context: &Context) -> Result<(), Error> {
+async fn start_new_cluster(context: &Context) -> Result<i32, Error> {
     start_waiting_for(context, &StartAs::Primary, &chores::sync_names_in_file(&context.config)).await
 }
 
-async fn start_waiting_for(context: &Context, how: &StartAs, names: &str) -> Result<(), Error> {
+/// From here on, the commits are those of clients.
+async fn start_populated_cluster(context: &Context) -> Result<i32, Error> {
+    let names = strict_names(context, chores::sync_names_in_file(&context.config));
+    start_waiting_for(context, &StartAs::Primary, &names).await
+}
+
+/// In strict mode, no primary may acknowledge a commit alone, not even until the agent has chosen its standbys.
+fn strict_names(context: &Context, names: String) -> String {
+    if names.is_empty() && context.settings.sync_mode.is_strict() { NOBODY.to_owned() } else { names }
+}
+
+async fn start_waiting_for(context: &Context, how: &StartAs, names: &str) -> Result<i32, Error> {
     let config = &*context.config;
     // The rules never ask for that, but a user can request a restart.
     datadir::check_startable(config).await?;
@@ -209,7 +226,7 @@ async fn start_waiting_for(context: &Context, how: &StartAs, names: &str) -> Res
         archive::shutdown_checkpoint(config, context.settings.ttl).await;
     }
     let wanted = start::wanted(config, how, names).await;
-    start_with(context, &context.settings, &wanted).await.map(|_| ())
+    start_with(context, &context.settings, &wanted).await
 }
 
 /// Starts PostgreSQL and waits until it is ready. Returns its PID.

@@ -1,6 +1,7 @@
 //! The agent's slow jobs, as its `postgres` module does them: their effects on the data directory and on PostgreSQL,
 //! their duration, how they can fail, and what remains when they are cancelled.
 
+use labrun_agent_core::config::NOBODY;
 use labrun_agent_core::decide::{ControlState, Job, JobKind, Phase as Bootstrap, StartAs, StopMode, Upstream};
 
 use crate::data::{Content, Data};
@@ -133,6 +134,13 @@ impl World {
                     self.empty(node);
                     self.end_job(node, Err("the database system is shutting down"));
                 }
+                // The users exist (agent: `jobs::start_populated_cluster`).
+                Some(server) if server.answers() && self.lacks_strict_names(node) => {
+                    self.kill_server(node, false);
+                    self.nodes[node].data.sync_names = NOBODY.to_owned();
+                    self.start_server(node);
+                    self.job_step(node, POLL_INTERVAL);
+                }
                 Some(server) if server.answers() && !self.is_alone_after_a_loss(node) => {
                     self.nodes[node].data.content = Content::Initialising(Bootstrap { created, complete: true });
                     self.end_job(node, Ok(()));
@@ -140,6 +148,12 @@ impl World {
                 Some(_) => self.job_step(node, POLL_INTERVAL),
             },
         }
+    }
+
+    /// Whether a primary that starts with the node's files would break strict mode (agent: `jobs::strict_names`).
+    fn lacks_strict_names(&self, node: usize) -> bool {
+        let at = &self.nodes[node];
+        at.data.sync_names.is_empty() && at.agent.as_ref().is_some_and(|it| it.view().settings.sync_mode.is_strict())
     }
 
     /// The first copy of a standby cluster has the transaction that `created` the initialize key.
@@ -210,6 +224,9 @@ impl World {
                 StartAs::Standby(upstream) => upstream.as_ref().and_then(|upstream| self.node_at(upstream)),
             };
             let standby = *how != StartAs::Primary;
+            if self.lacks_strict_names(node) {
+                self.nodes[node].data.sync_names = NOBODY.to_owned();
+            }
             let data = &mut self.nodes[node].data;
             (data.standby_signal, data.upstream) = (standby, upstream);
             if standby {

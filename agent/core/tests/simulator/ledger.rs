@@ -11,15 +11,13 @@ pub struct Ledger {
     pub last: u64,
     /// The longest time between two of them, since a scenario has last reset it.
     pub longest_pause: u64,
-    /// Commits have waited for standbys at some time. A new cluster begins without that, for its own setup.
-    pub have_commits_waited: bool,
     /// Acknowledged commits must survive (synchronous mode).
     pub durable: bool,
 }
 
 impl Ledger {
     pub fn new(wal: &Wal, durable: bool) -> Ledger {
-        Ledger { newest: wal.root(), count: 0, last: 0, longest_pause: 0, have_commits_waited: false, durable }
+        Ledger { newest: wal.root(), count: 0, last: 0, longest_pause: 0, durable }
     }
 
     pub fn newest(&self) -> WalPoint {

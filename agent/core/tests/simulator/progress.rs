@@ -96,6 +96,20 @@ impl World {
         }
     }
 
+    /// A restored leader that the sites had left without a synchronous standby has no successor. This is the manual's remedy.
+    pub fn replace_a_restored_leader(&mut self) {
+        let keys = &self.zookeeper.keys;
+        let sync = keys.sync();
+        let Some(old) = (0..self.members()).find(|node| sync.is_leader(&self.names[*node])) else { return };
+        let has_no_successor = self.plan.synchronous && self.allowed_standbys(old).is_empty();
+        if !has_no_successor || keys.leader.is_some() || !self.nodes[old].data.is_restored {
+            return;
+        }
+        if let Some(node) = (0..self.members()).find(|node| *node != old && self.has_all_commits(*node)) {
+            self.request_failover(node);
+        }
+    }
+
     fn answers(&self, node: usize) -> bool {
         let at = &self.nodes[node];
         !(at.off || at.paused || at.agent_frozen || at.server_frozen || self.is_out_of_reach(node))

@@ -183,7 +183,6 @@ impl World {
             return;
         }
         let safe = server.acknowledged(&self.names, flushed);
-        self.ledger.have_commits_waited |= server.checkpointer.makes_commits_wait;
         let mut last = None;
         while let Some(point) = server.commits.front().copied().filter(|point| self.wal.end(*point) <= safe) {
             server.commits.pop_front();

@@ -110,7 +110,10 @@ fn run_to_end(world: &mut World) -> Result<Summary, String> {
             Some(why) if world.now > since + HEALTHY_WITHIN => {
                 return Err(format!("not healthy {} s after the last fault: {why}", HEALTHY_WITHIN / 1000));
             }
-            Some(_) if world.now > since + HEALTHY_WITHIN / 2 => world.help_a_lone_node(),
+            Some(_) if world.now > since + HEALTHY_WITHIN / 2 => {
+                world.help_a_lone_node();
+                world.replace_a_restored_leader();
+            }
             Some(_) => {}
         }
     }

@@ -10,6 +10,7 @@ use labrun_agent_core::cluster::Sync;
 use labrun_agent_core::config::CrossSite;
 use serde_json::json;
 
+use crate::data::Content;
 use crate::faults::Fault;
 use crate::plan::Plan;
 use crate::wal::WalPoint;
@@ -86,7 +87,9 @@ impl World {
 
         let end = self.wal.end(point);
         let is_confirmed = server.senders.iter().any(|it| it.flushed >= end && self.may_confirm(primary, it.to));
-        let must_be_confirmed = self.is_strict() && self.ledger.have_commits_waited;
+        // A new cluster creates its users alone. No health check leads a client there.
+        let is_in_setup = matches!(self.nodes[primary].data.content, Content::Initialising(phase) if !phase.complete);
+        let must_be_confirmed = self.is_strict() && !is_in_setup;
         (must_be_confirmed && !is_confirmed).then(|| format!("no site that {setting} allows has the commit at {end}"))
     }
 

@@ -110,9 +110,7 @@ impl World {
     /// Only to a state that the status key shows to be old: what nothing shows is a limit in the manual.
     pub fn can_restore(&self, leader: usize) -> bool {
         let is_shown = self.wal.end(self.nodes[leader].data.checkpoint) < self.zookeeper.keys.optime();
-        // If the sites leave the leader without a synchronous standby, only an operator can replace it.
-        let has_successor = !self.plan.synchronous || !self.allowed_standbys(leader).is_empty();
-        self.is_level() && is_shown && has_successor && self.server(leader).is_some_and(|server| server.checkpointed)
+        self.is_level() && is_shown && self.server(leader).is_some_and(|server| server.checkpointed)
     }
 
     fn restore(&mut self, leader: usize) {
