@@ -76,17 +76,6 @@ pub(super) fn values(r: &Reader) -> Vec<Error> {
     all.map(|mistake| r.wrong(&mistake.path.iter().map(String::as_str).collect::<Vec<_>>(), &mistake.reason)).collect()
 }
 
-/// An invalid value in `bootstrap.dcs` for which a warning is not enough: the cluster would promise less than the file says.
-pub(super) fn invalid_protection(r: &Reader) -> Option<Error> {
-    let mistakes = dynamic::mistakes(r.get(&["bootstrap", "dcs"])?.as_object()?);
-    for key in [cross_site::KEY, dynamic::MANAGE_SLOTS] {
-        if let Some(mistake) = mistakes.iter().find(|mistake| mistake.path == [key]) {
-            return Some(r.wrong(&["bootstrap", "dcs", key], &mistake.reason));
-        }
-    }
-    None
-}
-
 /// A leader without `site` cannot follow `synchronous_cross_site`.
 fn missing_site(r: &Reader, config: &Config) -> Option<Error> {
     let needs_site = CrossSite::written_in(&config.bootstrap.dcs) != CrossSite::Any;

@@ -94,7 +94,7 @@ pub(super) fn mistakes(value: &Value) -> Vec<Mistake> {
 mod tests {
     use serde_json::json;
 
-    use super::super::{Settings, merged, read};
+    use super::super::{Settings, read};
     use super::*;
 
     const NODE: &str = include_str!("../../tests/data/postgres0.yml");
@@ -118,16 +118,6 @@ mod tests {
         };
         assert_eq!(after_a_slip("any"), CrossSite::PreferRemote);
         assert_eq!(after_a_slip("remote_only"), CrossSite::RemoteOnly);
-    }
-
-    #[test]
-    fn the_agent_does_not_start_with_an_invalid_value_that_protects_data() {
-        for key in [KEY, "manage_synchronized_standby_slots"] {
-            let slip = format!("bootstrap: {{dcs: {{{key}: remote}}}}");
-            let files = [("a".to_owned(), NODE.to_owned()), ("b".to_owned(), slip)];
-            let error = merged(&files, &[]).unwrap().checked_config().unwrap_err().to_string();
-            assert!(error.contains(key), "{error}");
-        }
     }
 
     #[test]

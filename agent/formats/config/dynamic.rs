@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::timing::Timing;
 use super::units::{Quantity, whole};
-use super::{cross_site, options, parameters, slots, standby, takeover_after};
+use super::{cross_site, options, parameters, protection, slots, standby, takeover_after};
 
 /// A value that has no effect or an unexpected one.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -132,10 +132,17 @@ pub(super) fn local_mistakes(postgresql: &Map<String, Value>) -> Vec<Mistake> {
     wrong
 }
 
+/// Returns why a user may not store this configuration: invalid values, and misspelt or misplaced keys that protect data.
+pub fn objections(dynamic: &Map<String, Value>) -> Vec<Mistake> {
+    [mistakes(dynamic), protection::stray_keys(dynamic)].concat()
+}
+
 /// Returns the invalid values in `patched` that `patch` has set. Others may have been stored by an older version.
 pub fn mistakes_of_patch(patched: &Map<String, Value>, patch: &Map<String, Value>) -> Vec<Mistake> {
     let mut wrong = mistakes(patched);
-    wrong.retain(|mistake| has_set(patch, &mistake.path));
+    let sets_use_slots = has_set(patch, &["postgresql".into(), "use_slots".into()]);
+    wrong.retain(|mistake| has_set(patch, &mistake.path) || (sets_use_slots && mistake.path == [MANAGE_SLOTS]));
+    wrong.extend(protection::stray_keys(patched).into_iter().filter(|mistake| has_set(patch, &mistake.path)));
     wrong
 }
 
@@ -155,6 +162,8 @@ pub fn warn(dynamic: &Map<String, Value>, before: Option<&Map<String, Value>>) {
         let instead = match mistake.path.join(".").as_str() {
             "postgresql" | "postgresql.parameters" => "keeps the former value",
             cross_site::KEY => "keeps `remote_only` if that was in force, and otherwise uses `prefer_remote`",
+            "synchronous_mode" | "synchronous_mode_strict" => "treats it as true, so commits may have to wait",
+            "synchronous_node_count" => "keeps the former value",
             MANAGE_SLOTS => "treats it as true, so logical consumers may have to wait",
             _ => "uses the default or the nearest valid value",
         };
@@ -309,6 +318,13 @@ mod tests {
         assert_eq!(of(stored.clone(), json!({"loop_wait": 5, "postgresql": {"use_pg_rewind": true}})), 0);
         assert_eq!(of(stored.clone(), json!({"ttl": "abc"})), 1);
         assert_eq!(of(stored, json!({"postgresql": {"use_slots": "maybe"}})), 1);
+    }
+
+    #[test]
+    fn a_patch_cannot_take_the_slots_that_consumers_wait_for() {
+        let patch = json!({"postgresql": {"use_slots": false}});
+        let patched = json!({MANAGE_SLOTS: true, "postgresql": {"use_slots": false}});
+        assert_eq!(mistakes_of_patch(patched.as_object().unwrap(), patch.as_object().unwrap()).len(), 1);
     }
 
     #[test]

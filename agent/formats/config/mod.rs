@@ -24,6 +24,7 @@ mod options;
 mod parameters;
 mod placeholder;
 mod pooler_pause_timeout;
+mod protection;
 mod reader;
 mod restapi;
 mod sample;
@@ -227,7 +228,7 @@ impl Merged {
         if let Some(error) = placeholders.refused.into_iter().next() {
             return Err(error);
         }
-        if let Some(error) = check::invalid_protection(&self.reader()) {
+        if let Some(error) = protection::slip_in_file(&self.reader()) {
             return Err(error);
         }
         warnings.extend(placeholders.in_use);

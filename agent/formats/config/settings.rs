@@ -11,6 +11,7 @@ use super::cross_site::{self, CrossSite};
 use super::dynamic::MANAGE_SLOTS;
 use super::options::{self, ListOption, list_options};
 use super::parameters::Parameters;
+use super::protection;
 use super::scripts::{Hooks, ReplicaMethod};
 use super::section::Section;
 use super::slots::{self, PermanentSlot, SlotMatcher};
@@ -133,7 +134,7 @@ impl Settings {
             sync_mode: cluster.sync_mode,
             sync_node_count: cluster.sync_node_count,
             cross_site: cluster.cross_site,
-            manages_synchronized_slots: cluster.sync_mode.is_on() && protection(dynamic.get(MANAGE_SLOTS)),
+            manages_synchronized_slots: cluster.sync_mode.is_on() && is_not_off(dynamic.get(MANAGE_SLOTS)),
             pause: cluster.pause,
             member_slots_ttl: Duration::from_secs(number("member_slots_ttl").unwrap_or(1800)),
             max_timelines_history: count("max_timelines_history").unwrap_or(0).max(0) as usize,
@@ -196,20 +197,13 @@ impl Settings {
             _ => {}
         }
 
-        // A misspelt value counts as `prefer_remote`, which would promise less than this one.
-        if self.cross_site == CrossSite::RemoteOnly
-            && let Some(value) = dynamic.get_mut(cross_site::KEY)
-            && !value.is_null()
-            && CrossSite::parse(value).is_none()
-        {
-            *value = self.cross_site.as_str().into();
-        }
+        protection::replace_invalid_values(&mut dynamic, self);
         dynamic
     }
 }
 
 /// A flag that protects data, and is off by default. An invalid value turns it on.
-fn protection(value: Option<&Value>) -> bool {
+pub(super) fn is_not_off(value: Option<&Value>) -> bool {
     value.is_some_and(|value| !value.is_null() && flag(Some(value)) != Some(false))
 }
 

@@ -181,7 +181,7 @@ fn patched(cluster: &Cluster, patch: &Map<String, Value>) -> Plan {
 
 async fn replace(request: &mut http::Request, shared: &Shared) -> Result<Answer, Answer> {
     let config = DynamicConfig(request.json(false).await?);
-    let mistakes = dynamic::mistakes(&config.0);
+    let mistakes = dynamic::objections(&config.0);
     if !mistakes.is_empty() {
         return Err(refuse(&mistakes));
     }

@@ -109,7 +109,7 @@ async fn store(
 /// Mistakes that were stored earlier must not prevent other changes.
 fn check(before: &Settings, after: &Settings) -> Result<(), Error> {
     let described = |settings| {
-        let mistakes = dynamic::mistakes(settings).into_iter();
+        let mistakes = dynamic::objections(settings).into_iter();
         Vec::from_iter(mistakes.map(|mistake| format!("`{}` {}", mistake.path.join("."), mistake.reason)))
     };
     let (old, mut new) = (described(before), described(after));

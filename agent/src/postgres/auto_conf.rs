@@ -1,4 +1,4 @@
-//! Recovery settings in `postgresql.auto.conf`, which override those of the agent.
+//! Settings in `postgresql.auto.conf`, which override those of the agent.
 //!
 //! `ALTER SYSTEM`, `pg_basebackup -R` and restore tools write them, and copies inherit them. A standby would then keep
 //! streaming from a former leader, or promote itself at a recovery target.
@@ -22,6 +22,11 @@ pub(super) fn remove_overrides(data_dir: &Path, configured: &Parameters) -> Resu
 pub(super) fn remove_recovery(data_dir: &Path) -> Result<bool, Error> {
     let others = ["restore_command", "archive_cleanup_command", "recovery_end_command", "recovery_min_apply_delay"];
     remove(data_dir, &|name| is_managed(name) || others.contains(&name))
+}
+
+/// A list from `ALTER SYSTEM` would let logical consumers get changes that the synchronous standbys lack.
+pub(super) fn remove_synchronized_slots(data_dir: &Path) -> Result<bool, Error> {
+    remove(data_dir, &|name| name == "synchronized_standby_slots")
 }
 
 /// Adds a setting that hides those in all other files and lines. It replaces the former override.
@@ -73,7 +78,7 @@ fn remove(data_dir: &Path, is_unwanted: &dyn Fn(&str) -> bool) -> Result<bool, E
     }
     // The values may contain passwords.
     let names: Vec<_> = unwanted.into_iter().map(name).collect();
-    tracing::warn!("removing {} from postgresql.auto.conf: the agent manages recovery", names.join(", "));
+    tracing::warn!("removing {} from postgresql.auto.conf: the agent sets that itself", names.join(", "));
     replace(&path, &kept.concat())
 }
 

@@ -59,6 +59,9 @@ fn write_now(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<bo
     if wanted.standby.is_some() {
         changed |= auto_conf::remove_overrides(&config.data_dir, &recovery(config, settings, None))?;
     }
+    if settings.manages_synchronized_slots {
+        changed |= auto_conf::remove_synchronized_slots(&config.data_dir)?;
+    }
     // If a parameter names another file, the operator manages the rules.
     let is_ours = |name: &str, file: &Path| settings.parameters.get(name).is_none_or(|named| Path::new(named) == file);
     let rules = settings.pg_hba.as_ref().filter(|_| is_ours("hba_file", &files.hba()));

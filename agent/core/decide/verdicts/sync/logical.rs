@@ -7,7 +7,7 @@ use crate::decide::verdicts::sync::setting;
 /// The value that belongs to this `synchronous_standby_names`; `None` if the user manages the parameter.
 ///
 /// Both are in one file, and change with the same reload. So consumers wait for each standby before it enters the sync
-/// key, and until it has left. In quorum mode they wait for all voters, because PostgreSQL has no quorum for slots.
+/// key, and for as long as commits do. In quorum mode they wait for all voters, because PostgreSQL has no quorum for slots.
 pub fn synchronized_slots(settings: &Settings, sync_names: &str) -> Option<String> {
     if !settings.manages_synchronized_slots {
         return None;
