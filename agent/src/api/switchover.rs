@@ -175,7 +175,7 @@ async fn watch(handover: &Handover, request: &Failover, before: &Cluster, shared
         let is_dropped = cluster.failover().is_none() && cluster.leader.is_some() && !request.ends_a_wait(before);
         is_dropped || request.new_leader(before, cluster).is_some()
     });
-    let (done, passive) = if handover.switchover { ("switched", "Switchover") } else { ("failed", "Failover") };
+    let passive = if handover.switchover { "Switchover" } else { "Failover" };
     let expires = async {
         // The leader's checks and what follows them have their own limits.
         let mut views = shared.view.clone();
@@ -191,20 +191,25 @@ async fn watch(handover: &Handover, request: &Failover, before: &Cluster, shared
         () = expires => return Answer::text(503, &format!("{passive} status unknown")),
     };
     let leader = view.dcs.cluster.as_ref().and_then(|cluster| request.new_leader(before, cluster));
-    let candidate = handover.candidate.as_deref();
+    let site = leader.and_then(|leader| view.dcs.cluster.as_ref()?.members.get(leader)?.data.site.as_deref());
     match leader {
-        Some(leader) if candidate.is_none_or(|candidate| candidate == leader) => {
-            Answer::text(200, &format!("Successfully {done} over to \"{leader}\""))
-        }
-        Some(leader) => {
-            let done = format!("{}{}", done[..1].to_uppercase(), &done[1..]);
-            Answer::text(200, &format!("{done} over to \"{leader}\" instead of \"{}\"", candidate.unwrap_or_default()))
-        }
+        Some(leader) => Answer::text(200, &result_text(handover, leader, site)),
         None => match &view.facts.preparation {
             Preparation::Refused(why) => Answer::text(503, &format!("{passive} failed: {why}")),
             _ => Answer::text(503, &format!("{passive} failed")),
         },
     }
+}
+
+/// Only the requested node or site is a success: a script may go on to shut the other site down.
+fn result_text(handover: &Handover, leader: &str, leaders_site: Option<&str>) -> String {
+    let (done, capitalised) = if handover.switchover { ("switched", "Switched") } else { ("failed", "Failed") };
+    let missed = match (&handover.candidate, &handover.site) {
+        (Some(candidate), _) if candidate != leader => candidate.clone(),
+        (None, Some(site)) if Some(site.as_str()) != leaders_site => format!("the site {site}"),
+        _ => return format!("Successfully {done} over to \"{leader}\""),
+    };
+    format!("{capitalised} over to \"{leader}\" instead of \"{missed}\"")
 }
 
 pub(super) async fn cancel(shared: &Shared) -> Answer {
@@ -233,6 +238,14 @@ mod tests {
     fn refused(switchover: bool, body: &str, paused: bool) -> (u16, String) {
         let body: Map<String, Value> = serde_json::from_str(body).unwrap();
         response(read(switchover, &body, paused).unwrap_err())
+    }
+
+    #[test]
+    fn a_leader_at_another_site_is_no_success() {
+        let body = serde_json::from_str(r#"{"leader": "pg1", "site": "b"}"#).unwrap();
+        let handover = read(true, &body, false).unwrap();
+        assert_eq!(result_text(&handover, "pg3", Some("b")), r#"Successfully switched over to "pg3""#);
+        assert_eq!(result_text(&handover, "pg2", Some("a")), r#"Switched over to "pg2" instead of "the site b""#);
     }
 
     #[test]
