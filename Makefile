@@ -23,7 +23,7 @@ SEED = $(shell git rev-parse --quiet --verify 'HEAD^{tree}' 2>/dev/null)
 # may lie in the repository of something else.
 build run dist: export LABRUN_COMMIT ?= $(shell [ -e .git ] && git describe --always --dirty --abbrev=8 --exclude='*' 2>/dev/null)
 
-.PHONY: help run test test-changed test-full build programs dist dist-test lint packages patroni simulate replay soak conformance soak-faults attached bench compare docs pictures clean
+.PHONY: help run test test-changed test-full build programs dist dist-test lint packages patroni simulate replay soak conformance soak-faults attached bench docs pictures clean
 
 help: ## List the targets.
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
@@ -93,9 +93,6 @@ patroni: ## Install Patroni from PyPI in a virtual environment (LABRUN_PATRONI_D
 bench: packages patroni ## Measure labrun-agent and Patroni on both stores and write docs/benchmark.md (45 minutes, on an idle machine).
 	$(CARGO) build --release --locked -p labrun-agent
 	$(CARGO) test --locked --workspace --features labrun-agent/benchmark --bench against_patroni
-
-compare: export LABRUN_BENCH_ROUNDS := $(or $(LABRUN_COMPARE_ROUNDS),$(LABRUN_BENCH_ROUNDS),5)
-compare: bench ## The same as `make bench`.
 
 docs: ## Build the manual as a site with search, in target/docs/site. It needs mdBook.
 	@sh scripts/docs.sh

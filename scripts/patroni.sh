@@ -7,7 +7,6 @@ umask 022
 
 dir=${LABRUN_PATRONI_DIR:-/opt/labrun-patroni}
 if ls -d "$dir"/lib/python*/site-packages/patroni-5.* >/dev/null 2>&1; then exit 0; fi
-if [ -x "$dir/patroni" ]; then exit 0; fi
 
 say() { printf '%s\n' "$*" >&2; }
 

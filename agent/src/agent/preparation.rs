@@ -78,11 +78,6 @@ async fn without_archive(
     // The leader's own command shows whether that failure only means "no such file".
     let second_round = async {
         let code = free_timeline::code_for_missing_file(config, settings, &archived).await?;
-        // An agent of an earlier release would accept any code after the second question.
-        let reports_it = |why: &str| [")", " /"].iter().any(|end| why.contains(&format!("(exit status: {code}{end}")));
-        if !failures.iter().any(|(_, why)| reports_it(why)) {
-            return None;
-        }
         Some(ask_successors(access, handover, &format!("{query}&missing={code}"), handover.preparation_limit).await)
     };
     tokio::time::timeout_at(deadline, second_round).await.ok().flatten().unwrap_or(failures)

@@ -97,7 +97,6 @@ pub enum Fault {
     /// SIGSTOP to every PostgreSQL process of the leader.
     HungPostgres,
     /// SIGSTOP to the store.
-    #[value(alias = "zookeeper-away")]
     StoreDown,
     /// All packets between the leader and the other servers are dropped.
     CutOff,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::*;
 use crate::cluster::{Failover, Lsn, Sync, Versioned};
 use crate::config::SyncMode;
-use crate::decide::takeover::Readiness::{Alone, Candidate, Refused, Witness};
+use crate::decide::takeover::Readiness::{Candidate, Refused, Witness};
 use crate::decide::testing::*;
 use crate::decide::*;
 
@@ -69,11 +69,8 @@ fn the_group_has_all_standbys_that_are_ready_if_they_could_take_over() {
         (SYNCHRONOUS, [Candidate, Witness], both),
         (SYNCHRONOUS, [Candidate, Refused], &["pg2"]),
         (SYNCHRONOUS, [Witness, Candidate], &[]),
-        (SYNCHRONOUS, [Alone, Candidate], &["pg2"]),
-        (SYNCHRONOUS, [Candidate, Alone], &["pg2"]),
         (QUORUM, [Witness, Candidate], both),
         (QUORUM, [Candidate, Refused], &[]),
-        (QUORUM, [Alone, Alone], &[]),
         (SyncMode::Off, [Refused, Candidate], &[]),
         (SyncMode::Off, [Witness, Witness], &[]),
     ] {
@@ -107,7 +104,7 @@ fn an_earlier_release_cannot_read_a_request_to_a_group() {
     }
     let answers = [(200, "Accepted"), Candidate.to_http(), Witness.to_http(), (501, "Accepted"), (200, "<html>")];
     let read = answers.map(|(status, text)| Readiness::from_http(status, text.as_bytes()));
-    assert_eq!(read, [Alone, Candidate, Witness, Refused, Refused]);
+    assert_eq!(read, [Refused, Candidate, Witness, Refused, Refused]);
 }
 
 #[test]

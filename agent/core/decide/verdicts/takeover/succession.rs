@@ -39,13 +39,13 @@ pub fn wanted_group<'a>(view: &'a View, cluster: &Cluster) -> Vec<&'a str> {
     let may_be_alone = matches!(view.settings.sync_mode, SyncMode::On { .. }) && sync.quorum == 0;
     // With one standby in the group, the loss of its machine can stop the leader. If a third machine works but does not
     // take part, that would be the cluster's first failure. Synchronous mode accepts this risk, so that early takeovers
-    // also work beside Patroni and earlier releases.
+    // also work beside Patroni.
     let answering = view.facts.succession.standbys.values().filter(|standby| standby.missed == 0).count();
     let is_large_enough = ready.len() > 1 || answering == 1 || may_be_alone;
     if has_candidate && is_large_enough && (is_asynchronous || voters > sync.quorum as usize) {
         return ready;
     }
-    with(&[Readiness::Alone]).filter(|name| may_be_alone && sync.has_standby(name)).take(1).collect()
+    Vec::new()
 }
 
 /// The limit by which the leader binds itself now, if it has none.

@@ -88,8 +88,6 @@ pub enum Readiness {
     Candidate,
     /// It waits, but could only confirm the leader's silence to others.
     Witness,
-    /// It waits, and has an earlier release, which takes over alone and only in synchronous mode.
-    Alone,
     /// It does not wait. That includes Patroni.
     Refused,
 }
@@ -100,7 +98,6 @@ impl Readiness {
         match self {
             Readiness::Candidate => (200, "Ready to take over"),
             Readiness::Witness => (202, "Ready as a witness"),
-            Readiness::Alone => (200, "Accepted"),
             Readiness::Refused => (412, "Not ready to take over"),
         }
     }
@@ -110,10 +107,7 @@ impl Readiness {
             let expected = readiness.to_http();
             (status, text.trim_ascii()) == (expected.0, expected.1.as_bytes())
         };
-        [Readiness::Candidate, Readiness::Witness, Readiness::Alone]
-            .into_iter()
-            .find(is_meant)
-            .unwrap_or(Readiness::Refused)
+        [Readiness::Candidate, Readiness::Witness].into_iter().find(is_meant).unwrap_or(Readiness::Refused)
     }
 }
 
