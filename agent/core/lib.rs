@@ -8,4 +8,4 @@ pub mod exit;
 pub mod guard;
 pub mod pgbouncer;
 
-pub use labrun_formats::{AGENT as NAME, cluster, config, haproxy, health_path, table, yaml};
+pub use labrun_formats::{AGENT as NAME, cluster, config, connection, haproxy, health_path, table, yaml};

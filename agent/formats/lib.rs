@@ -3,6 +3,7 @@
 
 pub mod cluster;
 pub mod config;
+pub mod connection;
 pub mod haproxy;
 pub mod health_path;
 pub mod table;

@@ -19,6 +19,8 @@ mod task;
 pub mod tls;
 pub mod watchdog;
 
-pub use labrun_agent_core::{cluster, config, controller, decide, exit, haproxy, health_path, pgbouncer, table};
+pub use labrun_agent_core::{
+    cluster, config, connection, controller, decide, exit, haproxy, health_path, pgbouncer, table,
+};
 pub use labrun_etcd::base64;
 pub use labrun_supervise as supervise;

@@ -30,7 +30,7 @@ pub use error::Error;
 pub use gate::{Gate, own_users};
 pub use private::read_private;
 pub use processes::{
-    Process, all_pids, descendants, live, parent, pids_below, pids_in, processes_in, start_time, working_dir,
+    Process, all_pids, descendants, live, parent, pids_below, pids_in, processes_in, start_time, state, working_dir,
 };
 use run::become_user;
 pub use run::run;

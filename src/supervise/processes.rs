@@ -94,6 +94,12 @@ pub fn live(pid: i32) -> Option<Process> {
     (!matches!(state, 'Z' | 'X' | 'x')).then(process)
 }
 
+/// `S` while the process sleeps, `D` while it waits for a disk, `T` while it is stopped, `Z` for a zombie.
+pub fn state(pid: i32) -> Option<char> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    Some(parse_stat(&stat)?.state)
+}
+
 /// Whether a process has a terminal, that is, may be used interactively.
 fn is_at_a_terminal(process: &Process) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{}/stat", process.pid)).unwrap_or_default();

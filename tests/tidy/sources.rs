@@ -10,7 +10,7 @@ use crate::files::{Files, assert_none, below, given, root};
 /// The modules of each crate, lowest first: a module may use those before it, never those after it. Dependencies
 /// between crates are checked by the compiler.
 const LAYERS: [(&str, &[&str]); 3] = [
-    ("agent/formats", &["table", "yaml", "health_path", "haproxy", "cluster", "config"]),
+    ("agent/formats", &["table", "connection", "yaml", "health_path", "haproxy", "cluster", "config"]),
     ("agent/core", &["exit", "clock", "pgbouncer", "decide", "guard", "controller"]),
     (
         "agent/src",

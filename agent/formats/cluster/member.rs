@@ -83,15 +83,8 @@ impl MemberData {
 
     /// The host and port in `conn_url` (`postgres://host:port/db`).
     pub fn address(&self) -> Option<(String, u16)> {
-        let rest = self.conn_url.split_once("://")?.1;
-        let authority = rest.split(['/', '?']).next()?;
-        let authority = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
-        let (host, port) = match authority.rsplit_once(':') {
-            Some((host, port)) if !port.ends_with(']') => (host, port.parse().ok()?),
-            _ => (authority, 5432),
-        };
-        let host = host.trim_start_matches('[').trim_end_matches(']');
-        (!host.is_empty()).then(|| (host.to_owned(), port))
+        let (host, port) = crate::connection::host_and_port(&self.conn_url)?;
+        Some((host.to_owned(), port.unwrap_or(5432)))
     }
 
     /// The database in `conn_url`.

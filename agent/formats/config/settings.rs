@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::Config;
 use super::cluster_settings::{ClusterSettings, SyncMode};
-use super::cross_site::{self, CrossSite};
+use super::cross_site::CrossSite;
 use super::dynamic::MANAGE_SLOTS;
 use super::options::{self, ListOption, list_options};
 use super::parameters::Parameters;

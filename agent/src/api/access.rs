@@ -76,13 +76,8 @@ impl Access {
 async fn is_member(address: IpAddr, view: &View) -> bool {
     let members = view.dcs.cluster.iter().flat_map(|cluster| cluster.members.values());
     for url in members.map(|member| member.data.api_url.as_str()) {
-        let Some(authority) = url.split("://").nth(1).and_then(|rest| rest.split('/').next()) else { continue };
-        let (host, port) = match authority.rsplit_once(':') {
-            Some((host, port)) if !port.ends_with(']') => (host, port.parse().unwrap_or(0)),
-            _ => (authority, 0),
-        };
-        let host = host.trim_start_matches('[').trim_end_matches(']');
-        if resolved(host, port).await.any(|known| known == address.to_canonical()) {
+        let Some((host, port)) = crate::connection::host_and_port(url) else { continue };
+        if resolved(host, port.unwrap_or(0)).await.any(|known| known == address.to_canonical()) {
             return true;
         }
     }

@@ -120,11 +120,8 @@ async fn request_connecting_within(
     let invalid = || format!("`{url}` is not a valid address");
     let (scheme, rest) = url.split_once("://").ok_or_else(invalid)?;
     let (authority, path) = rest.split_once('/').map_or((rest, "/".to_owned()), |(a, p)| (a, format!("/{p}")));
-    let (host, port) = match authority.rsplit_once(':') {
-        Some((host, port)) if !port.ends_with(']') => (host, port.parse().map_err(|_| invalid())?),
-        _ => (authority, if scheme == "https" { 443 } else { 80 }),
-    };
-    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let (host, port) = crate::connection::host_and_port(url).ok_or_else(invalid)?;
+    let port = port.unwrap_or(if scheme == "https" { 443 } else { 80 });
     let tls = match scheme {
         "http" => None,
         "https" => Some(access.tls().ok_or("the certificates of the system cannot be read")?),

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 use super::{archive, control, off_the_loop, postmaster, presence, progress, slots};
 use crate::config::Config;
 use crate::decide::{Awaited, ControlState, ShutdownReport};
-use crate::supervise::{Process, descendants};
+use crate::supervise::{Process, descendants, state};
 
 /// Several checks fit into the shortest time after which a server counts as hung, which is 2.5 s.
 const LOOK_EVERY: Duration = Duration::from_millis(400);
@@ -110,12 +110,6 @@ pub(super) fn work(processes: &[Process], is_counted: impl Fn(&Process) -> bool)
 pub(super) fn is_a(kind: &str, title: &str) -> bool {
     let Some(rest) = title.strip_prefix("postgres: ") else { return false };
     rest.split(": ").any(|part| part.split(' ').next() == Some(kind))
-}
-
-/// `S` while the process sleeps, `D` while it waits for a disk, `T` while it is stopped.
-fn state(pid: i32) -> Option<char> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    stat.rsplit_once(") ")?.1.chars().next()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! libpq connection strings.
 
 use crate::config::{CONNECT_OPTIONS, Config, ConnectOptions, Credentials, Settings};
+use crate::connection::libpq_pairs;
 use crate::decide::{Upstream, application_name};
 
 use super::{pgpass, rewind_user};
@@ -77,38 +78,10 @@ fn in_force<'a>(options: &'a ConnectOptions, name: &str) -> Option<&'a str> {
     given.find(|(known, _)| *known == name).map(|(_, value)| value).or(default)
 }
 
-/// Splits a connection string into keys and values.
-pub(super) fn parse(text: &str) -> Vec<(String, String)> {
-    let mut pairs = Vec::new();
-    let mut chars = text.chars().peekable();
-    loop {
-        while chars.next_if(|c| c.is_whitespace()).is_some() {}
-        let mut key = String::new();
-        while let Some(c) = chars.next_if(|c| *c != '=' && !c.is_whitespace()) {
-            key.push(c);
-        }
-        while chars.next_if(|c| c.is_whitespace() || *c == '=').is_some() {}
-        if key.is_empty() {
-            return pairs;
-        }
-        let quoted = chars.next_if_eq(&'\'').is_some();
-        let mut value = String::new();
-        while let Some(c) = chars.next() {
-            match c {
-                '\\' => value.extend(chars.next()),
-                '\'' if quoted => break,
-                c if !quoted && c.is_whitespace() => break,
-                c => value.push(c),
-            }
-        }
-        pairs.push((key, value));
-    }
-}
-
 /// The upstream in a `primary_conninfo`, if this node would have written the same string: with the right user and
 /// application name, and the user's options.
 pub(super) fn upstream(config: &Config, settings: &Settings, conninfo: &str) -> Option<Upstream> {
-    let pairs = parse(conninfo);
+    let pairs = libpq_pairs(conninfo)?;
     let get = |key: &str| pairs.iter().find(|(name, _)| name == key).map(|(_, value)| value.as_str());
     let user = &config.authentication.replication;
     let defaults = ConnectOptions::default();
@@ -201,10 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn quotes_and_spaces_are_parsed_and_other_nodes_strings_are_not_recognised() {
-        let pairs = parse(r"a='x y' b = c\ d e=''");
-        let expected = [("a", "x y"), ("b", "c d"), ("e", "")];
-        assert_eq!(pairs, expected.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    fn values_are_escaped_and_other_nodes_strings_are_not_recognised() {
         let other = "user=replicator host=h port=1 application_name=somebody";
         assert_eq!(upstream(&config(), &settings(), other), None);
         assert_eq!(pair("host", r"it's a\b"), r"host=it\'s\ a\\b");

@@ -68,7 +68,9 @@ const KEYS: [&str; 10] = [
 
 fn pairs(dsn: &str) -> Result<Vec<(String, String)>, Error> {
     if !dsn.starts_with("postgres://") && !dsn.starts_with("postgresql://") {
-        let pairs = conninfo::parse(dsn);
+        let malformed =
+            || Error::Other("Failed to parse DSN string: it must have the form key=value key='a value'".into());
+        let pairs = crate::connection::libpq_pairs(dsn).ok_or_else(malformed)?;
         let unknown = pairs.iter().find(|(key, _)| !KEYS.contains(&&**key) && !CONNECT_OPTIONS.contains(&&**key));
         return match unknown {
             None => Ok(pairs),

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+pub use postgres_protocol::escape::{escape_identifier as identifier, escape_literal as literal};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tokio_postgres::config::{ChannelBinding, SslMode, SslNegotiation};
@@ -262,17 +263,6 @@ pub(super) fn local_address(config: &Config, settings: &Settings) -> (String, u1
     (host, port)
 }
 
-/// Quotes a string as an SQL literal.
-pub fn literal(text: &str) -> String {
-    let quoted = text.replace('\'', "''");
-    if text.contains('\\') { format!(" E'{}'", quoted.replace('\\', "\\\\")) } else { format!("'{quoted}'") }
-}
-
-/// Quotes a name as an SQL identifier.
-pub fn identifier(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -333,12 +323,5 @@ mod tests {
         assert!(about("28000: no pg_hba.conf entry for host, no encryption") && about("invalid peer certificate"));
         assert!(!about("57P03: the database system is starting up") && !about("Connection refused (os error 111)"));
         assert!(!may_need_another_mode(&Error::Silent { what: "connection", limit: QUICK }));
-    }
-
-    #[test]
-    fn literals_and_identifiers_are_quoted() {
-        assert_eq!(literal("it's"), "'it''s'");
-        assert_eq!(literal(r"a\b"), r" E'a\\b'");
-        assert_eq!(identifier("a\"b"), "\"a\"\"b\"");
     }
 }

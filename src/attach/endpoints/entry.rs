@@ -30,7 +30,7 @@ pub fn parse(text: &str) -> Result<Parsed, Text> {
     let text = text.trim();
     let keys = match text.strip_prefix("postgresql://").or_else(|| text.strip_prefix("postgres://")) {
         Some(rest) => of_uri(rest),
-        None if text.contains('=') => of_pairs(text),
+        None if text.contains('=') => labrun_formats::connection::libpq_pairs(text).map(Keys::from_iter),
         None => of_hosts(text),
     };
     let malformed = || {
@@ -123,32 +123,6 @@ fn decoded(text: &str) -> Option<String> {
     let bytes = Vec::from_iter(percent_encoding::percent_decode_str(text));
     let is_complete = bytes.len() + 2 * text.matches('%').count() == text.len();
     String::from_utf8(bytes).ok().filter(|_| is_complete)
-}
-
-/// `KEY=VALUE KEY = 'A VALUE'`
-fn of_pairs(mut text: &str) -> Option<Keys> {
-    let mut keys = Keys::new();
-    while !text.is_empty() {
-        let (key, rest) = text.split_once('=')?;
-        let (key, rest) = (key.trim(), rest.trim_start());
-        if !key.chars().all(|c| c.is_ascii_lowercase() || c == '_') {
-            return None;
-        }
-        let is_quoted = rest.starts_with('\'');
-        let (mut chars, mut value) = (rest.strip_prefix('\'').unwrap_or(rest).chars(), String::new());
-        loop {
-            match chars.next() {
-                None if is_quoted => return None,
-                Some('\\') => value.push(chars.next()?),
-                Some('\'') if is_quoted => break,
-                Some(c) if is_quoted || !c.is_whitespace() => value.push(c),
-                _ => break,
-            }
-        }
-        keys.insert(key.to_owned(), value);
-        text = chars.as_str().trim_start();
-    }
-    Some(keys)
 }
 
 #[cfg(test)]
