@@ -1,6 +1,53 @@
 //! Where a URL or a libpq connection string leads. General URL libraries refuse what Patroni writes, such as a database with
 //! a space in its name, and tokio-postgres lacks keys such as `sslrootcert`.
 
+use std::fmt;
+
+/// libpq's `port`: one for all hosts, or one for each.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Ports {
+    first: u16,
+    /// Empty if all hosts have the first one.
+    others: Vec<u16>,
+}
+
+impl Ports {
+    /// Reads `5432` or `5432,5433`.
+    pub fn parse(text: &str) -> Option<Ports> {
+        let mut ports = text.split(',').map(|port| port.trim().parse().ok().filter(|port| *port > 0));
+        let first = ports.next()??;
+        let mut others: Vec<u16> = ports.collect::<Option<_>>()?;
+        if others.iter().all(|port| *port == first) {
+            others.clear();
+        }
+        Some(Ports { first, others })
+    }
+
+    /// Whether libpq accepts them for so many hosts.
+    pub fn fits(&self, hosts: usize) -> bool {
+        self.others.is_empty() || self.others.len() + 1 == hosts
+    }
+
+    /// Each of the hosts, which are separated by commas, with its port.
+    pub fn with_hosts<'a>(&self, hosts: &'a str) -> Vec<(&'a str, u16)> {
+        let ports = [self.first].into_iter().chain(self.others.iter().copied()).cycle();
+        hosts.split(',').map(str::trim).zip(ports).collect()
+    }
+}
+
+impl From<u16> for Ports {
+    fn from(port: u16) -> Ports {
+        Ports { first: port, others: Vec::new() }
+    }
+}
+
+impl fmt::Display for Ports {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.first)?;
+        self.others.iter().try_for_each(|port| write!(f, ",{port}"))
+    }
+}
+
 /// The host of a URL, without brackets, and its port if it has one. `None` if the host is missing or the port is invalid.
 pub fn host_and_port(url: &str) -> Option<(&str, Option<u16>)> {
     let authority = url.split_once("://")?.1.split(['/', '?']).next()?;

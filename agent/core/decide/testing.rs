@@ -95,7 +95,7 @@ pub fn replica() -> View {
                     latest_end: Lsn(POSITION),
                     timeline: Some(1),
                 }),
-                upstream: Some(Upstream { host: "127.0.1.2".into(), port: 5432 }),
+                upstream: Some(Upstream { host: "127.0.1.2".into(), port: 5432.into() }),
                 upstream_slot: "pg1".into(),
                 checkpointed: true,
                 ..Server::default()

@@ -5,13 +5,14 @@ use serde_json::{Map, Value};
 use super::dynamic::{Mistake, must_be};
 use super::parameters::text;
 use super::scripts::ReplicaMethod;
+use crate::connection::Ports;
 
 /// Where the leader of a standby cluster gets its WAL from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StandbyCluster {
     /// The remote primary: one or more hosts, separated by commas. If `None`, WAL comes only from `restore_command`.
     pub host: Option<String>,
-    pub port: u16,
+    pub port: Ports,
     /// The name under which nodes stream from the remote primary; by default, their own.
     pub application_name: Option<String>,
     /// The slot on the remote primary.
@@ -34,7 +35,7 @@ impl StandbyCluster {
         if ["host", "port", "restore_command"].iter().all(|key| own(key).is_none()) {
             return None;
         }
-        let port = own("port").and_then(|ports| common_port(&ports)).unwrap_or(5432);
+        let port = own("port").and_then(|ports| Ports::parse(&ports)).unwrap_or(5432.into());
         let methods = section.get("create_replica_methods").and_then(Value::as_array);
         let methods: Vec<_> = methods.into_iter().flatten().filter_map(Value::as_str).collect();
         let methods = if methods.is_empty() { vec!["basebackup"] } else { methods };
@@ -51,13 +52,6 @@ impl StandbyCluster {
     }
 }
 
-/// A port, or a list that has the same one for each host.
-fn common_port(ports: &str) -> Option<u16> {
-    let mut ports = ports.split(',').map(|port| port.trim().parse::<u16>().ok());
-    let first = ports.next()?.filter(|port| *port > 0)?;
-    ports.all(|port| port == Some(first)).then_some(first)
-}
-
 /// Returns the mistakes in the section.
 pub(super) fn mistakes(section: &Value) -> Vec<Mistake> {
     let Some(map) = section.as_object() else { return vec![Mistake::here(must_be("a mapping", section))] };
@@ -66,11 +60,12 @@ pub(super) fn mistakes(section: &Value) -> Vec<Mistake> {
     if !map.values().all(Value::is_null) && ["host", "port", "restore_command"].iter().all(|key| given(key).is_none()) {
         wrong.push(Mistake::here("needs `host`, `port` or `restore_command`: without them it has no effect".into()));
     }
-    let is_port = |port: &Value| text(port).is_some_and(|ports| common_port(&ports).is_some());
-    if let Some(port) = given("port").filter(|port| !is_port(port)) {
-        let is_list = text(port).is_some_and(|ports| ports.contains(','));
-        let expected = if is_list { "the same port number for all hosts" } else { "a port number" };
-        wrong.push(Mistake::here(must_be(expected, port)).below("port"));
+    if let Some(port) = given("port") {
+        let hosts = given("host").and_then(text).map_or(1, |hosts| hosts.split(',').count());
+        let ports = text(port).and_then(|ports| Ports::parse(&ports));
+        if !ports.is_some_and(|ports| ports.fits(hosts)) {
+            wrong.push(Mistake::here(must_be("a port number, or one for each host", port)).below("port"));
+        }
     }
     let is_list = |list: &Value| list.as_array().is_some_and(|names| names.iter().all(Value::is_string));
     if let Some(list) = given("create_replica_methods").filter(|list| !is_list(list)) {
@@ -112,8 +107,16 @@ mod tests {
     #[test]
     fn ports_are_numbers_or_strings_and_pg_basebackup_is_the_default_method() {
         let standby = of(json!({"host": "a,b", "port": "6000", "primary_slot_name": "s"})).unwrap();
-        assert_eq!((standby.host.as_deref(), standby.port), (Some("a,b"), 6000));
+        assert_eq!((standby.host.as_deref(), standby.port), (Some("a,b"), 6000.into()));
         assert_eq!(standby.replica_methods, [ReplicaMethod::Basebackup]);
-        assert_eq!(of(json!({"host": "a", "port": 7000})).unwrap().port, 7000);
+        assert_eq!(of(json!({"host": "a", "port": 7000})).unwrap().port, 7000.into());
+    }
+
+    #[test]
+    fn each_host_can_have_its_own_port() {
+        let section = json!({"host": "a,b", "port": "5433, 5434"});
+        assert_eq!(mistakes(&section), []);
+        assert_eq!(of(section).unwrap().port.with_hosts("a,b"), [("a", 5433), ("b", 5434)]);
+        assert_eq!(mistakes(&json!({"host": "a,b,c", "port": "5433,5434"})).len(), 1);
     }
 }

@@ -52,7 +52,7 @@ async fn complete_slots(configs: Receiver<Arc<Config>>, mut views: Receiver<Arc<
         let Ok(view) = views.wait_for(is_due).await.map(|view| view.clone()) else { return };
         let config = configs.borrow().clone();
         if let Some((host, port)) = view.dcs.cluster.as_ref().and_then(|keys| keys.leader_member()?.data.address()) {
-            let leader = Upstream { host, port };
+            let leader = Upstream { host, port: port.into() };
             report(&mut reported, Box::pin(slot_wal::complete(&config, &view.settings, &leader)).await);
             if reported.is_none() {
                 completed = view.pg.server.as_ref().map(|server| server.start_time.clone());

@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn the_files_are_those_that_patroni_writes() {
         let (config, settings) = reference();
-        let standby = Some(Some(Upstream { host: "pg-slave".into(), port: 5432 }));
+        let standby = Some(Some(Upstream { host: "pg-slave".into(), port: 5432.into() }));
         let wanted = Wanted { standby, ..Wanted::default() };
         insta::assert_snapshot!(text(&config, &settings, &settings.parameters, &wanted));
         insta::assert_snapshot!(arguments(&config, &settings, &wanted).join("\n"));
@@ -345,7 +345,7 @@ mod tests {
         let leader = text(&config, &settings, &settings.parameters, &wanted(decide::remote(&settings)));
         assert!(leader.contains("host=10.0.0.1,10.0.0.2 port=6000") && leader.contains("session_attrs=read-write'\n"));
         assert!(leader.contains("primary_slot_name = 'there'\n") && leader.contains("apply_delay = '5min'\n"));
-        let other = Some(Upstream { host: "sb1".into(), port: 5432 });
+        let other = Some(Upstream { host: "sb1".into(), port: 5432.into() });
         let replica = text(&config, &settings, &settings.parameters, &wanted(other));
         assert!(replica.contains("primary_slot_name = 'postgresql0'\n") && !replica.contains("apply_delay"));
         for text in [leader, replica] {
@@ -454,8 +454,10 @@ mod tests {
 
         for major in [16, 18, 19] {
             std::fs::write(dir.path().join("PG_VERSION"), major.to_string()).unwrap();
+            std::fs::write(dir.path().join("postgresql.auto.conf"), "synchronized_standby_slots = 'old'\n").unwrap();
             write_now(&config, &settings, &wanted).unwrap();
             let read = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap_or_default();
+            assert_eq!(read("postgresql.auto.conf"), "");
             assert_eq!(read("postgresql.conf").contains("synchronized_standby_slots = 'pg_2'"), major >= 17);
             assert_eq!(read("pg_hosts.conf").ends_with("db.example.org db.crt db.key\n"), major >= 19);
         }

@@ -1,7 +1,7 @@
 //! libpq connection strings.
 
 use crate::config::{CONNECT_OPTIONS, Config, ConnectOptions, Credentials, Settings};
-use crate::connection::libpq_pairs;
+use crate::connection::{Ports, libpq_pairs};
 use crate::decide::{Upstream, application_name};
 
 use super::{pgpass, rewind_user};
@@ -86,7 +86,7 @@ pub(super) fn upstream(config: &Config, settings: &Settings, conninfo: &str) -> 
     let user = &config.authentication.replication;
     let defaults = ConnectOptions::default();
     let same = |name: &&str| get(name).or(in_force(&defaults, name)) == in_force(&user.options, name);
-    let upstream = Upstream { host: get("host")?.to_owned(), port: get("port")?.parse().ok()? };
+    let upstream = Upstream { host: get("host")?.to_owned(), port: Ports::parse(get("port")?)? };
     let ours = get("user") == Some(&user.username)
         && get("application_name") == Some(application_name(settings, &config.name, &upstream))
         && get("sslpassword") == user.options.key_password()
@@ -112,19 +112,19 @@ mod tests {
         let dynamic =
             serde_json::json!({"standby_cluster": {"host": "far", "port": "5433,5433", "application_name": "dr"}});
         let named = Settings::new(&config(), dynamic.as_object().unwrap());
-        let remote = Upstream { host: "far".into(), port: 5433 };
+        let remote = Upstream { host: "far".into(), port: 5433.into() };
         let written = replication(&config(), &named, &remote);
         assert!(written.contains("application_name=dr "), "{written}");
         assert_eq!(upstream(&config(), &named, &written), Some(remote));
         assert_eq!(upstream(&config(), &settings(), &written), None);
 
-        let member = Upstream { host: "near".into(), port: 5433 };
+        let member = Upstream { host: "near".into(), port: 5433.into() };
         assert!(!replication(&config(), &named, &member).contains("application_name=dr "));
     }
 
     #[test]
     fn connection_strings_equal_patronis_and_are_parsed_back() {
-        let upstream = Upstream { host: "pg-slave".into(), port: 5432 };
+        let upstream = Upstream { host: "pg-slave".into(), port: 5432.into() };
         let text = replication(&config(), &settings(), &upstream);
         assert_eq!(
             text,
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn of_several_hosts_pg_rewind_uses_the_primary() {
-        let text = |host: &str| rewind(&config(), &Upstream { host: host.into(), port: 1 });
+        let text = |host: &str| rewind(&config(), &Upstream { host: host.into(), port: 1.into() });
         assert!(text("a,b").ends_with(" target_session_attrs=read-write") && !text("a").contains("target_session"));
     }
 
@@ -146,7 +146,7 @@ mod tests {
                        channel_binding: require";
         let text = include_str!("../../tests/data/postgres0.yml").replace("username: replicator", options);
         let config = crate::config::read("postgres0.yml", &text, []).unwrap().0;
-        let at = Upstream { host: "h".into(), port: 1 };
+        let at = Upstream { host: "h".into(), port: 1.into() };
         let head =
             r"dbname=postgres user=replicator passfile=/tmp/pgpass0 host=h port=1 sslmode=verify-ca sslcert=/c\ d ";
         let tail = "gssencmode=prefer channel_binding=require";
@@ -166,7 +166,7 @@ mod tests {
         let written = |option: &str| {
             let user = format!("username: replicator\n      {option}");
             let text = include_str!("../../tests/data/postgres0.yml").replace("username: replicator", &user);
-            source(&crate::config::read("f", &text, []).unwrap().0, &Upstream { host: "h".into(), port: 1 })
+            source(&crate::config::read("f", &text, []).unwrap().0, &Upstream { host: "h".into(), port: 1.into() })
         };
         assert!(!written("sslnegotiation: postgres").contains("sslnegotiation"));
         assert!(written("sslnegotiation: direct").contains("sslnegotiation=direct"));

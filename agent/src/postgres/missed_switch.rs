@@ -67,9 +67,9 @@ async fn replayed_with_pauses(config: &Config, settings: &Settings, subject: &Su
 /// The access rules may allow the replication user only at one of this node's addresses.
 async fn replayed(config: &Config, settings: &Settings) -> Result<u32, Error> {
     let (host, port) = sql::local_address(config, settings);
-    if let Ok(timeline) = timeline::replayed(config, &Upstream { host, port }).await {
+    if let Ok(timeline) = timeline::replayed(config, &Upstream { host, port: port.into() }).await {
         return Ok(timeline);
     }
     let public = &config.connect_address;
-    timeline::replayed(config, &Upstream { host: public.host.clone(), port: public.port }).await
+    timeline::replayed(config, &Upstream { host: public.host.clone(), port: public.port.into() }).await
 }

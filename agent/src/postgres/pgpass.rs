@@ -182,11 +182,13 @@ pub(super) fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
 fn line(upstream: &Upstream, user: &Credentials) -> Option<String> {
     let password = user.password.as_ref()?;
     let escaped = |text: &str| text.replace('\\', "\\\\").replace(':', "\\:");
-    let (port, user) = (upstream.port, escaped(&user.username));
+    let mut servers = upstream.port.with_hosts(&upstream.host);
     // For its default socket directory, libpq looks for `localhost`.
-    let local = upstream.host.contains('/').then_some("localhost");
-    let hosts = upstream.host.split(',').map(str::trim).chain(local).map(escaped);
-    Some(hosts.map(|host| format!("{host}:{port}:*:{user}:{}\n", escaped(password))).collect())
+    if let Some((_, port)) = servers.iter().find(|(host, _)| host.contains('/')) {
+        servers.push(("localhost", *port));
+    }
+    let login = format!("{}:{}", escaped(&user.username), escaped(password));
+    Some(servers.into_iter().map(|(host, port)| format!("{}:{port}:*:{login}\n", escaped(host))).collect())
 }
 
 #[cfg(test)]
@@ -200,7 +202,7 @@ mod tests {
         let text = include_str!("../../tests/data/postgres0.yml").replace("username: replicator", with_key);
         let mut config = crate::config::read("f", &text, []).unwrap().0;
         config.pgpass = dir.path().join("pgpass0");
-        write(&config, &Upstream { host: "h".into(), port: 1 }).unwrap();
+        write(&config, &Upstream { host: "h".into(), port: 1.into() }).unwrap();
         let (name, file) = environment(&config, &config.authentication.replication).remove(1);
         assert_eq!(name, "PGSERVICEFILE");
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "[replication]\nsslpassword=of the key\n");
@@ -213,7 +215,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("file"), "").unwrap();
         config.pgpass = dir.path().join("file/pgpass");
-        let upstream = Upstream { host: "h".into(), port: 1 };
+        let upstream = Upstream { host: "h".into(), port: 1.into() };
         config.authentication.superuser.password = None;
         assert_eq!(environment(&config, rewind_user(&config)), []);
         assert!(write(&config, &upstream).unwrap_err().to_string().contains("file/pgpass"));
@@ -252,7 +254,7 @@ mod tests {
     #[test]
     fn each_host_has_a_line_and_a_socket_directory_also_counts_as_localhost() {
         let user = Credentials { username: "u".into(), password: Some("p".into()), ..Credentials::default() };
-        let lines = line(&Upstream { host: "a, /run".into(), port: 1 }, &user).unwrap();
+        let lines = line(&Upstream { host: "a, /run".into(), port: 1.into() }, &user).unwrap();
         assert_eq!(lines, "a:1:*:u:p\n/run:1:*:u:p\nlocalhost:1:*:u:p\n");
     }
 
@@ -262,7 +264,7 @@ mod tests {
         let text = include_str!("../../tests/data/postgres0.yml").replace("rep-pass", "'a:b\\c'");
         let mut config = crate::config::read("f", &text, []).unwrap().0;
         config.pgpass = dir.path().join("pgpass0");
-        let upstream = Upstream { host: "::1".into(), port: 5433 };
+        let upstream = Upstream { host: "::1".into(), port: 5433.into() };
         write(&config, &upstream).unwrap();
         let written = std::fs::read_to_string(&config.pgpass).unwrap();
         assert_eq!(written, "\\:\\:1:5433:*:replicator:a\\:b\\\\c\n\\:\\:1:5433:*:postgres:postgres\n");

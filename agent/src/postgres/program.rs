@@ -4,13 +4,14 @@
 
 use std::ffi::OsString;
 use std::path::Path;
-use std::process::{ExitStatus, Stdio};
+use std::process::{ExitStatus, Output, Stdio};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use tokio::process::Command;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{ChildStderr, Command};
 
 use super::{Error, progress};
 use crate::config::{is_patroni_variable, words};
@@ -47,6 +48,37 @@ fn hide_configuration(command: &mut Command, names: impl Iterator<Item = OsStrin
 pub(super) async fn run(mut command: Command) -> Result<String, Error> {
     let program = Path::new(command.as_std().get_program()).to_path_buf();
     let output = command.output().await.map_err(|source| Error::Program { program: program.clone(), source })?;
+    result_of(&program, output)
+}
+
+/// The same for pg_rewind and pg_basebackup. With `--progress`, their messages also go to our log while they run.
+pub(super) async fn run_with_progress(mut command: Command) -> Result<String, Error> {
+    if command.as_std().get_args().all(|argument| argument != "--progress") {
+        return run(command).await;
+    }
+    let program = Path::new(command.as_std().get_program()).to_path_buf();
+    let failed = |source| Error::Program { program: program.clone(), source };
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(failed)?;
+
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    let (stderr, output) = tokio::join!(log_lines(&name, child.stderr.take()), child.wait_with_output());
+    result_of(&program, Output { stderr, ..output.map_err(failed)? })
+}
+
+/// Logs each line as it comes, and returns all of them.
+async fn log_lines(program: &str, pipe: Option<ChildStderr>) -> Vec<u8> {
+    let Some(pipe) = pipe else { return Vec::new() };
+    let mut lines = BufReader::new(pipe).split(b'\n');
+    let mut all = Vec::new();
+    while let Ok(Some(line)) = lines.next_segment().await {
+        tracing::info!("{program}: {}", String::from_utf8_lossy(&line).trim());
+        all.extend(line);
+        all.push(b'\n');
+    }
+    all
+}
+
+fn result_of(program: &Path, output: Output) -> Result<String, Error> {
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }

@@ -27,19 +27,28 @@ pub(super) async fn run(
         let mut usable = Instant::now();
         while usable.elapsed() < ttl {
             tokio::time::sleep(LOOK).await;
-            if !is_replaced(from) || matches!(tokio::time::timeout(ttl, ping(from)).await, Ok(Ok(_))) {
+            if !is_replaced(from) || answers(from, ttl).await {
                 usable = Instant::now();
             }
         }
     };
     tokio::select! {
-        result = program::run(command) => result,
+        result = program::run_with_progress(command) => result,
         () = lost => Err(Error::SourceLost(from.clone())),
     }
 }
 
-async fn ping(server: &Upstream) -> std::io::Result<u8> {
-    let mut stream = TcpStream::connect((server.host.as_str(), server.port)).await?;
+async fn answers(source: &Upstream, limit: Duration) -> bool {
+    for server in source.port.with_hosts(&source.host) {
+        if matches!(tokio::time::timeout(limit, ping(server)).await, Ok(Ok(_))) {
+            return true;
+        }
+    }
+    false
+}
+
+async fn ping(server: (&str, u16)) -> std::io::Result<u8> {
+    let mut stream = TcpStream::connect(server).await?;
     stream.write_all(&SSL_REQUEST).await?;
     stream.read_u8().await
 }

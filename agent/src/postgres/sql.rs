@@ -11,6 +11,7 @@ use tokio_postgres::{Client, NoTls, SimpleQueryMessage, SimpleQueryRow};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use crate::config::{Config, Credentials, Settings};
+use crate::connection::Ports;
 use crate::decide::Upstream;
 use crate::tls;
 
@@ -56,14 +57,21 @@ impl Connection {
     }
 
     /// Connects to any PostgreSQL server.
-    pub async fn to(host: &str, port: u16, database: &str, user: &Credentials) -> Result<Connection, Error> {
+    pub async fn to(
+        host: &str,
+        port: impl Into<Ports>,
+        database: &str,
+        user: &Credentials,
+    ) -> Result<Connection, Error> {
         connect(&Target { location: Location::Remote, ..Target::here(host, port, database) }, user, QUICK).await
     }
 
     /// Connects to another node as pg_rewind's user.
     pub async fn remote(config: &Config, upstream: &Upstream) -> Result<Connection, Error> {
-        let target =
-            Target { location: Location::Remote, ..Target::here(&upstream.host, upstream.port, &config.database) };
+        let target = Target {
+            location: Location::Remote,
+            ..Target::here(&upstream.host, upstream.port.clone(), &config.database)
+        };
         let section = if config.authentication.rewind.is_some() { "rewind" } else { SUPERUSER };
         log_in(&target, section, super::rewind_user(config), QUICK).await
     }
@@ -114,7 +122,7 @@ impl Connection {
 /// The server, database and user to connect to.
 struct Target<'a> {
     host: &'a str,
-    port: u16,
+    port: Ports,
     database: &'a str,
     location: Location,
     options: &'a str,
@@ -122,8 +130,8 @@ struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    fn here(host: &'a str, port: u16, database: &'a str) -> Target<'a> {
-        Target { host, port, database, location: Location::Local, options: OPTIONS, application: None }
+    fn here(host: &'a str, port: impl Into<Ports>, database: &'a str) -> Target<'a> {
+        Target { host, port: port.into(), database, location: Location::Local, options: OPTIONS, application: None }
     }
 }
 
@@ -183,14 +191,13 @@ fn modes(host: &str, user: &Credentials, location: Location) -> &'static [SslMod
 async fn attempt(target: &Target<'_>, user: &Credentials, mode: SslMode, limit: Duration) -> Result<Connection, Error> {
     let mut parameters = tokio_postgres::Config::new();
     // Of several hosts, which are possible only for a remote primary, connect to the one that is the primary.
-    target.host.split(',').for_each(|host| {
-        parameters.host(host.trim());
-    });
+    for (host, port) in target.port.with_hosts(target.host) {
+        parameters.host(host).port(port);
+    }
     if target.host.contains(',') {
         parameters.target_session_attrs(tokio_postgres::config::TargetSessionAttrs::ReadWrite);
     }
     parameters
-        .port(target.port)
         .dbname(target.database)
         .user(&user.username)
         .application_name(target.application.unwrap_or("labrun-agent"))

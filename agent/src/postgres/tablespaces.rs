@@ -11,7 +11,7 @@ use crate::decide::Upstream;
 /// None if the source allows no SQL login.
 pub(super) async fn of_copy(config: &Config, from: &Upstream, options: &[ListOption]) -> Vec<PathBuf> {
     for user in [rewind_user(config), &config.authentication.replication] {
-        if let Ok(connection) = Connection::to(&from.host, from.port, &config.database, user).await
+        if let Ok(connection) = Connection::to(&from.host, from.port.clone(), &config.database, user).await
             && let Ok(rows) = connection.rows("SELECT pg_tablespace_location(oid) FROM pg_tablespace").await
         {
             let locations = rows.iter().filter_map(|row| row.get(0)).filter(|path| path.starts_with('/'));

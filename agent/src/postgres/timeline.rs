@@ -51,7 +51,7 @@ async fn by_sql(
     // Without pg_rewind, a rejected login is nothing that the operator has to correct.
     let connection = match settings.use_pg_rewind {
         true => Connection::remote(config, from).await?,
-        false => Connection::to(&from.host, from.port, &config.database, rewind_user(config)).await?,
+        false => Connection::to(&from.host, from.port.clone(), &config.database, rewind_user(config)).await?,
     };
     let current =
         "SELECT CASE WHEN NOT pg_is_in_recovery() THEN substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) END";

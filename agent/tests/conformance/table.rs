@@ -46,6 +46,7 @@ scenarios! {
     sites::synchronous_cross_site;
     sites::remote_only_survives_the_loss_of_a_site (labrun);
     sites::copy_from_the_own_site;
+    sites::new_strict_cluster_commits_nothing_alone (labrun);
     server_version::synchronized_standby_slots;
     sync_names::synchronous_names_by_alter_system (labrun);
     sync_names::strict_mode_does_not_count_on_nosync (labrun);
@@ -167,6 +168,7 @@ scenarios! {
     standby_faults::standby_cluster_of_a_standby (labrun);
     standby::standby_cluster;
     standby::standby_cluster_promoted;
+    standby::standby_cluster_with_a_port_for_each_host (labrun);
     standby::ctl_demote_and_promote_cluster (ctl);
     role_changes::primary_with_damaged_data (labrun);
     role_changes::roles_changed_by_hand (labrun);

@@ -171,7 +171,7 @@ mod tests {
     use crate::decide::*;
 
     fn follow(host: &str) -> Action {
-        Chore::Follow(Some(Upstream { host: host.into(), port: 5432 })).into()
+        Chore::Follow(Some(Upstream { host: host.into(), port: 5432.into() })).into()
     }
 
     fn server(view: &mut View) -> &mut Server {
@@ -235,7 +235,7 @@ mod tests {
     /// The timeline of pg2, the leader: number 2.
     fn timeline(history: &str, shared: bool) -> LeaderTimeline {
         let history = History::parse(history.as_bytes());
-        let upstream = Upstream { host: "127.0.1.2".into(), port: 5432 };
+        let upstream = Upstream { host: "127.0.1.2".into(), port: 5432.into() };
         LeaderTimeline {
             upstream,
             created: 1,
@@ -297,12 +297,12 @@ mod tests {
         // It has not been promoted yet, so its WAL may come from the other node.
         view.dcs.cluster.as_mut().unwrap().members["pg2"].data.role = "replica".into();
         assert!(matches!(first(&view), Action::ReadLeaderTimeline(_)));
-        server(&mut view).upstream = Some(Upstream { host: "127.0.1.3".into(), port: 5432 });
+        server(&mut view).upstream = Some(Upstream { host: "127.0.1.3".into(), port: 5432.into() });
         assert!(matches!(first(&view), Action::ReadLeaderTimeline(_)));
         // The upstream only has the same name, or seems to stream from a node that no longer exists.
-        server(&mut view).upstream = Some(Upstream { host: "127.0.1.2".into(), port: 5432 });
+        server(&mut view).upstream = Some(Upstream { host: "127.0.1.2".into(), port: 5432.into() });
         assert!(matches!(first(&view), Action::ReadLeaderTimeline(_)));
-        server(&mut view).upstream = Some(Upstream { host: "127.0.1.3".into(), port: 5432 });
+        server(&mut view).upstream = Some(Upstream { host: "127.0.1.3".into(), port: 5432.into() });
         server(&mut view).wal_receiver = Some(WalReceiver { status: "streaming".into(), ..Default::default() });
         assert!(matches!(first(&view), Action::ReadLeaderTimeline(_)));
         server(&mut view).wal_receiver = None;
@@ -356,7 +356,7 @@ mod tests {
         let mut view = replica();
         view.pg.server = None;
         assert_eq!(wanted(&view), []);
-        view.facts.standby_of = Some(Some(Upstream { host: "127.0.1.2".into(), port: 5432 }));
+        view.facts.standby_of = Some(Some(Upstream { host: "127.0.1.2".into(), port: 5432.into() }));
         assert_eq!(wanted(&view), []);
         view.facts.standby_of = Some(None);
         assert_eq!(first(&view), Job::Stop { mode: StopMode::Fast { checkpoint: false } }.into());
@@ -371,7 +371,7 @@ mod tests {
         view.pg.can_rewind = true;
         let cluster = view.dcs.cluster.as_mut().unwrap();
         cluster.members["pg2"].data.timeline = Some(2);
-        let leader = Upstream { host: "127.0.1.2".into(), port: 5432 };
+        let leader = Upstream { host: "127.0.1.2".into(), port: 5432.into() };
         assert_eq!(first(&view), Action::ReadLeaderTimeline(leader.clone()));
         let row = format!(r#"[[1,{},"x"]]"#, POSITION - 1);
         view.facts.leader_timeline = Some(timeline(&row, true));

@@ -121,7 +121,7 @@ mod tests {
         assert_eq!(first(&asked_to_restart(primary())), Job::Restart(StartAs::Primary).into());
         let mut view = asked_to_restart(replica());
         set_sync(&mut view, Sync::new("pg2", []));
-        let upstream = Upstream { host: "127.0.1.2".into(), port: 5432 };
+        let upstream = Upstream { host: "127.0.1.2".into(), port: 5432.into() };
         assert_eq!(first(&view), Job::Restart(StartAs::Standby(Some(upstream))).into());
         view.pg.server.as_mut().unwrap().upstream = None;
         view.me.tags.insert("nostream".into(), true.into());

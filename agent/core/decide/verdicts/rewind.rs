@@ -143,7 +143,7 @@ mod tests {
     use crate::decide::testing::*;
 
     fn leader(timeline: u32) -> LeaderTimeline {
-        let upstream = Upstream { host: "h".into(), port: 1 };
+        let upstream = Upstream { host: "h".into(), port: 1.into() };
         LeaderTimeline {
             upstream,
             created: 1,

@@ -41,7 +41,7 @@ fn replicate_from(view: &View, cluster: &Cluster) -> Option<Upstream> {
 /// The remote primary; `None` if WAL comes only from `restore_command`.
 pub fn remote(settings: &Settings) -> Option<Upstream> {
     let standby = settings.standby_cluster.as_ref()?;
-    Some(Upstream { host: standby.host.clone()?, port: standby.port })
+    Some(Upstream { host: standby.host.clone()?, port: standby.port.clone() })
 }
 
 /// The upstream of this node if it has no leader to follow.

@@ -4,6 +4,7 @@ use indexmap::IndexMap;
 
 use crate::clock::Moment;
 use crate::cluster::{History, IdleWal, Lsn, Member};
+use crate::connection::Ports;
 use crate::decide::view::control::Control;
 use crate::decide::view::shutdown::Shutdown;
 
@@ -268,11 +269,12 @@ pub struct Slot {
 /// The server that a standby streams from.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Upstream {
+    /// Only the remote primary of a standby cluster can have several, separated by commas.
     pub host: String,
-    pub port: u16,
+    pub port: Ports,
 }
 
 /// The address for standbys of a member.
 pub fn upstream(member: &Member) -> Option<Upstream> {
-    member.data.address().map(|(host, port)| Upstream { host, port })
+    member.data.address().map(|(host, port)| Upstream { host, port: port.into() })
 }

@@ -8,7 +8,7 @@ use crate::world::World;
 
 impl World {
     pub fn address(node: usize) -> Upstream {
-        Upstream { host: format!("10.0.0.{}", node + 1), port: 5432 }
+        Upstream { host: format!("10.0.0.{}", node + 1), port: 5432.into() }
     }
 
     /// The answer to the statement of `postgres::observe`. `None` while PostgreSQL refuses connections.

@@ -111,3 +111,20 @@ pub async fn copy_from_the_own_site(stage: &Stage) {
     }
     assert_eq!(cluster[0].postgres_log().matches("replication command: BASE_BACKUP").count(), 2);
 }
+
+/// A new cluster in strict mode lets commits wait from the start of the server that clients get.
+pub async fn new_strict_cluster_commits_nothing_alone(stage: &Stage) {
+    let dynamic = json!({"synchronous_mode": true, "synchronous_mode_strict": true});
+    let cluster = stage.cluster(2).with(own_log()).dcs(dynamic).prepared();
+    cluster[0].start();
+    cluster.leads(0).await;
+
+    // The server of the setup has ended, and the next one has not waited for a reload.
+    let log = cluster[0].postgres_log();
+    assert_eq!(log.matches("ready to accept connections").count(), 2, "{log}");
+    assert_ne!(cluster[0].value("show synchronous_standby_names").await.unwrap(), "");
+
+    cluster[1].start();
+    cluster.synchronous(0, &[1]).await;
+    cluster.writer(0).await.progresses().await;
+}

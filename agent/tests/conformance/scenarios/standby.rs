@@ -122,3 +122,16 @@ pub async fn ctl_demote_and_promote_cluster(stage: &Stage) {
     })
     .await;
 }
+
+/// Each host of the remote cluster has its own port, and the copy reports its progress.
+pub async fn standby_cluster_with_a_port_for_each_host(stage: &Stage) {
+    let main = stage.cluster(1).started().await;
+    let source = json!({"host": format!("{0},{0}", main[0].address), "port": "5999,5432"});
+    let plan = stage.cluster(1).named("standby", "sb").dcs(json!({"standby_cluster": source}));
+    let standby = plan.with(json!({"postgresql": {"basebackup": ["progress"]}})).prepared();
+    standby[0].start();
+
+    standby[0].logs("(100%), 1/1 tablespace", 1).await;
+    main[0].execute("create table followed as select 1 as id").await;
+    standby.shows(0, "select count(*) from pg_class where relname = 'followed'", "1").await;
+}

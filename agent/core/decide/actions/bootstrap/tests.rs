@@ -69,7 +69,7 @@ fn the_data_is_copied_from_a_member_with_clonefrom_or_from_the_leader() {
     let mut view = empty();
     lead_by(&mut view, "pg2");
     let copy = |name: &str, host: &str| {
-        let from = Some(Upstream { host: host.into(), port: 5432 });
+        let from = Some(Upstream { host: host.into(), port: 5432.into() });
         Action::from(Job::Clone { name: name.into(), from, created: None })
     };
     assert_eq!(first(&view), copy("pg2", "127.0.1.2"));

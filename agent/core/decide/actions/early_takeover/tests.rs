@@ -309,7 +309,11 @@ fn a_voter_receives_no_wal_until_the_keys_change() {
     let mut crashed = view.clone();
     (crashed.pg.process, crashed.pg.server) = (Process::Down, None);
     assert_eq!(
-        upstream::source(&crashed, crashed.dcs.cluster.as_ref().unwrap(), Upstream { host: "h".into(), port: 1 }),
+        upstream::source(
+            &crashed,
+            crashed.dcs.cluster.as_ref().unwrap(),
+            Upstream { host: "h".into(), port: 1.into() }
+        ),
         None
     );
     write_sync_key(&mut view);

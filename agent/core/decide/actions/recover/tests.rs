@@ -29,7 +29,7 @@ fn former(state: ControlState, checkpoint: u64) -> View {
 }
 
 fn pg2() -> Upstream {
-    Upstream { host: "127.0.1.2".into(), port: 5432 }
+    Upstream { host: "127.0.1.2".into(), port: 5432.into() }
 }
 
 #[test]

@@ -149,7 +149,7 @@ fn logical_slots_are_created_on_the_primary_and_copied_to_streaming_standbys() {
     decoder(&mut view);
     assert_eq!(chores_of(&view), []);
     publish(&mut view, &[("decoder", POSITION)]);
-    let pg2 = Upstream { host: "127.0.1.2".into(), port: 5432 };
+    let pg2 = Upstream { host: "127.0.1.2".into(), port: 5432.into() };
     let copy = Job::CopySlots { names: vec!["decoder".into()], from: pg2.clone(), follow: Some(pg2) };
     assert_eq!(chores_of(&view), [copy.into()]);
     let mut waits = view.clone();

@@ -4,7 +4,7 @@ use crate::decide::testing::*;
 use crate::decide::*;
 
 fn there() -> Upstream {
-    Upstream { host: "10.1.1.1".into(), port: 6000 }
+    Upstream { host: "10.1.1.1".into(), port: 6000.into() }
 }
 
 fn section() -> StandbyCluster {

@@ -52,7 +52,7 @@ fn failures_in_a_row_are_counted_until_a_job_succeeds() {
 #[test]
 fn facts_about_the_old_data_are_forgotten_for_a_new_copy() {
     let mut view = replica();
-    let upstream = Upstream { host: "127.0.1.2".into(), port: 5432 };
+    let upstream = Upstream { host: "127.0.1.2".into(), port: 5432.into() };
     let known = LeaderTimeline {
         upstream,
         created: 1,
@@ -73,7 +73,7 @@ fn an_outdated_timeline_of_the_leader_is_forgotten_when_the_leader_stops() {
         let mut view = replica();
         view.dcs.cluster.as_mut().unwrap().members["pg2"].data.timeline = Some(published);
         view.facts.leader_timeline = Some(LeaderTimeline {
-            upstream: Upstream { host: "127.0.1.2".into(), port: 5432 },
+            upstream: Upstream { host: "127.0.1.2".into(), port: 5432.into() },
             created: 1,
             timeline: 1,
             history: Default::default(),
