@@ -45,7 +45,9 @@ run: ## Run the reference lab: deploy the cluster, verify it, write the report, 
 	$(CARGO) build --config scripts/first-build.toml --locked --bin labrun
 	./target/debug/labrun run ha-postgres --clean-on-success $(if $(LANG_OF_REPORT),--lang $(LANG_OF_REPORT))
 
-TESTS = @set -f; CARGO="$(CARGO)" sh scripts/test.sh $(if $(SHARE),--share $(SHARE)) $(if $(LIST),--list) $(ONLY)
+# Tests that are named, or whose times are stored, run on both stores.
+STORE_SEED = $(if $(ONLY)$(LABRUN_WRITE_TIMES),,LABRUN_STORE_SEED='$(SEED)')
+TESTS = @set -f; $(STORE_SEED) CARGO="$(CARGO)" sh scripts/test.sh $(if $(SHARE),--share $(SHARE)) $(if $(LIST),--list) $(ONLY)
 
 test: packages ## Run the quick tier of the tests. ONLY=WORD: only those with this word in their names.
 	$(TESTS) --tier quick

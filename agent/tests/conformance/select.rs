@@ -1,7 +1,9 @@
-//! Selects the scenarios, depending on what is installed and on two variables. `LABRUN_CONFORMANCE` is `basic` (the
+//! Selects the scenarios, depending on what is installed and on three variables. `LABRUN_CONFORMANCE` is `basic` (the
 //! default: all with labrun-agent only, and a few with mixed clusters), `labrun` (without the mixed ones) or `full` (also
-//! all with Patroni only, and all with mixed clusters). `LABRUN_CONFORMANCE_DCS` limits them to one store.
+//! all with Patroni only, and all with mixed clusters). `LABRUN_CONFORMANCE_DCS` limits them to one store. With
+//! `LABRUN_STORE_SEED`, a scenario for which the store does not matter runs only on the one that this seed chooses.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Instant;
@@ -13,11 +15,14 @@ use crate::harness::cast::{patroni_bin, patroni_has_etcd, released_agent};
 use crate::harness::ctl::Ctl;
 use crate::harness::store::Kind;
 use crate::harness::{self, Cast, machine};
+use crate::table::FOR_ANY_STORE;
 
 /// A row of the table of scenarios.
 #[derive(Clone)]
 pub struct Scenario {
     pub name: &'static str,
+    /// Its file in `scenarios/`.
+    pub module: &'static str,
     pub traits: Traits,
     /// Its first argument is the name.
     pub perform: fn(&'static str, Cast, Kind, Ctl),
@@ -122,6 +127,9 @@ pub fn trials(scenarios: &'static [Scenario], level: Level, stores: &[Kind]) -> 
         for cast in [Cast::Labrun, Cast::Patroni, Cast::PatroniFirst, Cast::LabrunFirst] {
             let is_selected = |traits: &Traits| level.includes(cast, traits) && fits(traits);
             for scenario in scenarios.iter().filter(|scenario| is_selected(&scenario.traits)) {
+                if chosen_store(scenario, stores).is_some_and(|chosen| chosen != store) {
+                    continue;
+                }
                 let skip = !has_store || ((cast.has_patroni() || scenario.traits.ctl) && !has_patroni);
                 let skip = skip || (scenario.traits.root && !is_root);
                 let skip = skip || (scenario.traits.etcdctl && machine::program("etcdctl").is_none());
@@ -141,6 +149,19 @@ pub fn trials(scenarios: &'static [Scenario], level: Level, stores: &[Kind]) -> 
         }
     }
     (trials, skipped)
+}
+
+/// The only store on which the scenario runs this time, if one is enough.
+fn chosen_store(scenario: &Scenario, stores: &[Kind]) -> Option<Kind> {
+    let seed = std::env::var("LABRUN_STORE_SEED").ok()?;
+    let traits = &scenario.traits;
+    if !FOR_ANY_STORE.contains(&scenario.module) || traits.network || traits.zookeeper || traits.etcd {
+        return None;
+    }
+
+    let mut hasher = DefaultHasher::new();
+    (seed, scenario.name).hash(&mut hasher);
+    Some(stores[hasher.finish() as usize % stores.len()])
 }
 
 /// Tries it on another thread, so that this one stays in its namespaces.

@@ -8,6 +8,7 @@ macro_rules! scenarios {
     ($($module:ident :: $name:ident $(($($word:ident),*))?;)*) => {
         pub const SCENARIOS: &[Scenario] = &[$(Scenario {
             name: stringify!($name),
+            module: stringify!($module),
             traits: Traits { $($($word: true,)*)? ..Traits::NONE },
             perform: |name, cast, store, ctl| harness::stage::perform(name, cast, store, ctl, scenarios::$module::$name),
         }),*];
@@ -15,6 +16,56 @@ macro_rules! scenarios {
 }
 
 pub mod data;
+
+/// The modules whose scenarios never disturb the store or the network, and are not about the store's client.
+pub const FOR_ANY_STORE: &[&str] = &[
+    "archive_away",
+    "archive_end",
+    "archive_wait",
+    "bad",
+    "broken_wal",
+    "checkpointer",
+    "clients",
+    "connections",
+    "consumers",
+    "ctl_query",
+    "ctl_waits",
+    "custom",
+    "data_directories",
+    "data_logins",
+    "data_restores",
+    "flushes",
+    "lost_archive",
+    "lost_slots",
+    "lost_source",
+    "name_clashes",
+    "padding",
+    "password_file",
+    "preparation",
+    "priority",
+    "quorum",
+    "repairs",
+    "replaying_standby",
+    "replication",
+    "rest",
+    "restart",
+    "role_changes",
+    "roles",
+    "schedule",
+    "server_version",
+    "setup",
+    "sites",
+    "slot_upkeep",
+    "slot_wal",
+    "slots",
+    "slow_disk",
+    "standby",
+    "standby_faults",
+    "swap",
+    "sync",
+    "sync_names",
+    "timelines",
+];
 
 scenarios! {
     bootstrap::bootstrap_layout;

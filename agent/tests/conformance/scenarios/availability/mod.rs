@@ -20,6 +20,7 @@ use crate::select::{Scenario, Traits};
 pub fn scenarios() -> Vec<Scenario> {
     let scenario = |case: Case| Scenario {
         name: case.to_string().leak(),
+        module: "availability",
         traits: Traits { labrun: true, ctl: true, etcd: true, ..Traits::NONE },
         perform: |name, cast, store, ctl| stage::perform(name, cast, store, ctl, compare),
     };
