@@ -9,7 +9,6 @@ use crate::config::generate::{Running, lines_of, required};
 use crate::config::{CONNECT_OPTIONS, ConnectOptions, Credentials};
 
 use super::Error;
-use super::conninfo;
 use super::sql::{Connection, literal};
 
 /// The connection parameters. `Debug` does not show the password.

@@ -10,7 +10,7 @@ fn there() -> Upstream {
 fn section() -> StandbyCluster {
     StandbyCluster {
         host: Some("10.1.1.1".into()),
-        port: 6000,
+        port: 6000.into(),
         application_name: None,
         slot: Some("Stand-by".into()),
         restore_command: None,

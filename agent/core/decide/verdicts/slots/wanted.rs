@@ -288,7 +288,7 @@ mod tests {
         assert_eq!(names(&view, true), ["gone", "log", "main", "pg2", "pg3", "phys"]);
         view.settings.standby_cluster = Some(crate::config::StandbyCluster {
             host: None,
-            port: 5432,
+            port: 5432.into(),
             application_name: None,
             slot: None,
             restore_command: None,
