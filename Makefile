@@ -65,7 +65,7 @@ dist: packages ## Build the files of a release in target/dist: archive, Debian p
 dist-test: ## Install each file of `make dist` in a clean container and run the reference lab there (ten minutes).
 	@sh scripts/dist/test.sh
 
-lint: ## Check the formatting, the warnings of clippy and rustdoc, and the licences.
+lint: ## Check the formatting, the scripts, the warnings of clippy and rustdoc, and the licences.
 	@CARGO="$(CARGO)" sh scripts/lint.sh
 
 SIMULATOR = $(CARGO) test --locked --test simulator

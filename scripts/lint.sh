@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the formatting, the warnings of clippy and rustdoc and, if cargo-deny is installed, licences and advisories: `make lint`.
+# Checks the formatting, the scripts, the warnings of clippy and rustdoc and, if cargo-deny is installed, licences and advisories: `make lint`.
 set -eu
 cd "$(dirname "$0")/.."
 cargo=${CARGO:-cargo}
@@ -10,6 +10,7 @@ for component in fmt clippy; do
     fi
 done
 "$cargo" fmt --all --check
+sh scripts/lint-scripts.sh
 "$cargo" clippy --all-targets --all-features --locked -- -D warnings
 RUSTDOCFLAGS='-D warnings' "$cargo" doc --no-deps --locked
 if command -v cargo-deny >/dev/null 2>&1; then

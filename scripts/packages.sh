@@ -4,6 +4,7 @@
 # usage: packages.sh reference   what the reference lab needs
 #        packages.sh all         what all labs and tests need
 #        packages.sh browser     that, Chromium and bindfs
+#        packages.sh lint        what the reference lab needs, and the linters of scripts
 #        packages.sh venv        what the reference lab needs, and Python's virtual environments for Patroni
 set -eu
 wanted=${1:-all}
@@ -28,6 +29,10 @@ if [ "$wanted" = browser ]; then
 fi
 if [ "$wanted" = venv ]; then
     /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || missing="$missing python3-venv"
+elif [ "$wanted" = lint ]; then
+    python3 -c 'import ensurepip' 2>/dev/null || missing="$missing python3-venv"
+    command -v shellcheck >/dev/null 2>&1 || missing="$missing shellcheck"
+    command -v perlcritic >/dev/null 2>&1 || missing="$missing libperl-critic-perl"
 elif [ "$wanted" != reference ]; then
     { command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ]; } || missing="$missing pgbouncer"
     command -v pgbackrest >/dev/null 2>&1 || missing="$missing pgbackrest"

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # The entry point of a PostgreSQL node in the copy of a compose project. Its arguments start the project's own server.
 set -eu
 

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Runs $LABRUN_SQL on the project's own server, as the superuser that its variables name.
 set -eu
 

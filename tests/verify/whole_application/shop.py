@@ -9,7 +9,8 @@ import threading
 import time
 
 import psycopg2
-from psycopg2.extensions import POLL_OK, POLL_READ, connection as Connection, set_wait_callback
+from psycopg2.extensions import POLL_OK, POLL_READ, set_wait_callback
+from psycopg2.extensions import connection as Connection
 
 BUGS = os.environ["BUGS"].split()
 
