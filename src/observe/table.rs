@@ -6,6 +6,12 @@ use super::SqlOutput;
 
 /// The maximum width to which cells are padded, so that one long value does not widen every row.
 const WIDEST: usize = 1_000;
+const SPACES: &str = match str::from_utf8(&[b' '; WIDEST]) {
+    Ok(spaces) => spaces,
+    Err(_) => unreachable!(),
+};
+/// Most rows fit into so many bytes.
+const USUAL_LINE: usize = 128;
 
 /// Formats the result of a statement like psql: a table, or a command tag.
 pub fn result(statement: &str, output: &SqlOutput) -> String {
@@ -54,7 +60,17 @@ impl Layout {
 
     /// Formats a row.
     pub fn row(&self, cells: &[String]) -> String {
-        line(cells.iter().zip(&self.0).map(|(cell, column)| column.cell(cell)))
+        // This runs for each of millions of rows, so it fills one string.
+        let mut line = String::with_capacity(USUAL_LINE);
+        let mut separator = " ";
+        for (cell, column) in cells.iter().zip(&self.0) {
+            line.push_str(separator);
+            column.append_cell(cell, &mut line);
+            separator = " | ";
+        }
+        line.truncate(line.trim_end().len());
+        line.push('\n');
+        line
     }
 }
 
@@ -84,9 +100,12 @@ impl Column {
         format!("{}{title}{}", " ".repeat(room / 2), " ".repeat(room - room / 2))
     }
 
-    fn cell(&self, cell: &str) -> String {
-        let room = " ".repeat(self.width.saturating_sub(cell.width()));
-        if self.numeric { format!("{room}{cell}") } else { format!("{cell}{room}") }
+    fn append_cell(&self, cell: &str, line: &mut String) {
+        let width = if cell.is_ascii() { cell.len() } else { cell.width() };
+        let room = &SPACES[..self.width.saturating_sub(width)];
+        let (first, second) = if self.numeric { (room, cell) } else { (cell, room) };
+        line.push_str(first);
+        line.push_str(second);
     }
 }
 

@@ -81,6 +81,12 @@ impl Patience {
 
     /// Waits for the next answer; `None` if the time is up.
     pub async fn wait<T>(&mut self, answer: impl Future<Output = T>) -> Option<T> {
+        // Most rows of a large result have arrived already, and a timer for each would cost more than the row.
+        let mut answer = std::pin::pin!(answer);
+        if let Some(ready) = futures_util::future::poll_immediate(&mut answer).await {
+            return Some(ready);
+        }
+
         let began = Instant::now();
         let answer = tokio::time::timeout(self.0, answer).await.ok()?;
         self.0 = self.0.saturating_sub(began.elapsed());
