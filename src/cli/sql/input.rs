@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
+use labrun_lab::locale::encoding;
 use labrun_lab::localized;
 
 use crate::{CliError, output};
@@ -27,23 +28,18 @@ pub fn from_stdin() -> Result<String, CliError> {
     text.map_err(|source| CliError::Io { what: localized!("прочитать stdin", "read stdin"), source })
 }
 
-/// The programs of Windows begin a file with a byte order mark, and PowerShell 5.1 writes UTF-16.
+/// A guessed code page is refused, because the statements would store its wrong letters.
 fn decoded(bytes: Vec<u8>) -> io::Result<String> {
-    let text = match bytes.strip_prefix(b"\xff\xfe") {
-        Some(rest) => {
-            let units = rest.as_chunks().0.iter().copied().map(u16::from_le_bytes);
-            String::from_utf16(&Vec::from_iter(units)).ok()
-        }
-        None => String::from_utf8(bytes).ok(),
-    };
-    let why = || {
-        localized!(
-            "текст не в UTF-8; сохраните его в этой кодировке",
-            "the text is not UTF-8; save it in that encoding"
-        )
-    };
-    let text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, why()))?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    let decoded = encoding::decode(&bytes);
+    if decoded.is_unicode() {
+        return Ok(decoded.text);
+    }
+    let name = decoded.encoding.name();
+    let why = localized!(
+        "текст не в UTF-8, а, вероятно, в {name}; сохраните его в UTF-8",
+        "the text is not UTF-8, but probably {name}; save it as UTF-8"
+    );
+    Err(io::Error::new(io::ErrorKind::InvalidData, why))
 }
 
 #[cfg(test)]
