@@ -5,6 +5,7 @@
 
 mod checks_page;
 mod code;
+mod crate_layers;
 mod files;
 mod generated;
 mod layers;
