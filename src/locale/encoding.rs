@@ -5,6 +5,8 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use crate::{Lang, Text, lang, text};
 
+static UNICODE: [&Encoding; 3] = [UTF_8, UTF_16LE, UTF_16BE];
+
 /// A text, with the encoding in which it was read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decoded {
@@ -15,6 +17,11 @@ pub struct Decoded {
 }
 
 impl Decoded {
+    /// Whether the encoding is certain.
+    pub fn is_unicode(&self) -> bool {
+        UNICODE.contains(&self.encoding)
+    }
+
     /// The line for whoever reads `file`, if its encoding is a guess. No guess is safe, so the reader must be told.
     pub fn notice(&self, file: &str) -> Option<Text> {
         notice(file, self.encoding)
@@ -42,7 +49,7 @@ fn guess_code_page(bytes: &[u8]) -> &'static Encoding {
 
 /// The line that says that `file` was read in this encoding, unless it is Unicode.
 pub fn notice(file: &str, encoding: &'static Encoding) -> Option<Text> {
-    if [UTF_8, UTF_16LE, UTF_16BE].contains(&encoding) {
+    if UNICODE.contains(&encoding) {
         return None;
     }
     let name = encoding.name();
