@@ -5,7 +5,7 @@ use labrun_lab::library::builtin_labs;
 use labrun_lab::{Loaded, text};
 use labrun_topology::Service;
 
-use crate::state::file::{self, FolderId};
+use crate::state_file::{self, FolderId};
 use crate::{BackendKind, DeployError, Deployment};
 
 /// Fails for a lab with services in the current folder, if the user has named no lab, or has given the name of an included one.
@@ -52,7 +52,7 @@ pub fn check_deployment(deployment: &Deployment) -> Result<(), DeployError> {
     if !has_services || deployment.kind() != BackendKind::Local {
         return Ok(());
     }
-    let written_in = file::read(&deployment.dir)?.and_then(|(_, written_in)| written_in);
+    let written_in = state_file::read(&deployment.dir)?.and_then(|(_, written_in)| written_in);
     if written_in == FolderId::of(&deployment.dir) {
         return Ok(());
     }

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use crate::backends::containers;
 use crate::backends::local::{Remains, end_orphans, take_down};
-use crate::state::{file, location};
-use crate::{DeployError, Deployment, Location, Lock, Phase, Placement, Progress, state};
+use crate::state::location;
+use crate::{DeployError, Deployment, Location, Lock, Phase, Placement, Progress, state, state_file};
 use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 
@@ -67,7 +67,7 @@ async fn remove_located(
     }
     deployment.phase = Phase::Destroying;
     // A full disk must not prevent the removal.
-    let _ = file::write_in(dir, &deployment);
+    let _ = state_file::write_in(dir, &deployment);
     let (Location::Moved { from } | Location::Uncertain { from }) = location else {
         return deployment.backend().destroy(progress).await;
     };

@@ -19,8 +19,8 @@ use super::{ProjectCopy, ProjectError};
 use crate::backends::containers::files::{ROOT, put};
 use crate::backends::containers::stop_limit;
 use crate::backends::local::programs::Search;
+use crate::nodes::watch::log_excerpt;
 use crate::portable::PortableProgram;
-use crate::readiness::diagnosis::log_excerpt;
 use crate::{Backend, DeployError, DeployedNode, Deployment, NodeStatus, Progress, accepts_connections};
 
 pub const NODE_SCRIPT: &str = "/.labrun/node.sh";

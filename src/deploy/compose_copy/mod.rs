@@ -16,7 +16,6 @@
 
 pub mod creation;
 mod database;
-mod error;
 mod file;
 mod members;
 mod mounts;
@@ -36,7 +35,7 @@ use labrun_lab::{localized, text};
 use labrun_topology::{ComposePlan, ConfigFile};
 use serde_json::Value;
 
-pub use error::ProjectError;
+pub use crate::error::ProjectError;
 pub use new_lab::{NewLab, new_lab};
 
 use crate::backends::containers::{self, Resolver, names};

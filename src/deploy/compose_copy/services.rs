@@ -9,7 +9,7 @@ use labrun_operation::wait::{Answer, Unmet, until};
 
 use super::members::{Member, Role};
 use super::{ProjectCopy, ProjectError};
-use crate::readiness::diagnosis::log_excerpt;
+use crate::nodes::watch::log_excerpt;
 use crate::{Backend, DeployError, Deployment, NodeStatus, Progress, unready_reason};
 
 /// The first start runs all migrations.

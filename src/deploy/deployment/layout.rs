@@ -1,15 +1,29 @@
 //! The addresses and folders of the nodes, which differ between backends. Steps read them as `nodes`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use crate::start::certificates;
 use crate::{Deployment, NodeLocation};
 use labrun_lab::model::FaultKind;
-use labrun_topology::NodePlan;
+use labrun_topology::{NodePlan, Plan, Service};
+
+/// The folder of the certificates: in the deployment's folder, and beside a node's configuration file.
+pub const CERTIFICATES: &str = "certificates";
+/// The certificate of their authority, in that folder.
+pub const AUTHORITY_FILE: &str = "ca.crt";
+
+/// Whether the node gets certificates.
+pub fn gets_certificates(plan: &Plan, node: &NodePlan) -> bool {
+    !plan.certificates.is_empty() && (node.config().is_some() || matches!(node.service, Service::Generic { .. }))
+}
 
 impl Deployment {
+    /// The file with the certificate of its authority. It exists if the lab has `certificates`.
+    pub fn authority_file(&self) -> PathBuf {
+        self.dir.join(CERTIFICATES).join(AUTHORITY_FILE)
+    }
+
     /// The value of `nodes` in a check.
     pub fn layout(&self) -> Value {
         self.plan.nodes.iter().map(|node| (node.name.clone(), self.layout_of(node))).collect()
@@ -29,7 +43,7 @@ impl Deployment {
             _ => node.container.as_ref().and_then(|container| container.working_dir.as_ref()).map(Path::new),
         };
         let folder = dir.unwrap_or(Path::new("/"));
-        let certificates = folder.join(certificates::FOLDER).display().to_string();
+        let certificates = folder.join(CERTIFICATES).display().to_string();
         json!({
             "address": node.address,
             "ports": node.ports().into_iter().map(|(name, port)| (name.to_owned(), json!(port))).collect::<Value>(),
@@ -37,7 +51,7 @@ impl Deployment {
             "data_dir": if node.service.is_plain() { json!(folder.join("data")) } else { config["postgresql"]["data_dir"].clone() },
             "bin_dir": config["postgresql"]["bin_dir"],
             "new_bin_dir": self.plan.new_bin_dir,
-            "certificates": certificates::are_for(&self.plan, node).then_some(certificates),
+            "certificates": gets_certificates(&self.plan, node).then_some(certificates),
             "can_recreate": self.rules_out(FaultKind::Recreate).is_none(),
         })
     }

@@ -12,11 +12,14 @@
 //! ```
 
 mod clusters;
+mod edits;
 mod entry_points;
-mod layout;
+pub(crate) mod layout;
 mod observers;
+pub(crate) mod proxy;
 pub mod reach;
 pub mod replication;
+mod ssh;
 mod statistics;
 
 use std::collections::BTreeMap;
@@ -26,10 +29,10 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::backends::attached;
-use crate::backends::containers::Containers;
-use crate::backends::local::Local;
-use crate::{Backend, DeployError};
+pub use edits::{EditState, Step};
+pub use ssh::SshSettings;
+
+use crate::DeployError;
 use labrun_engine::Address;
 use labrun_lab::kinds::Layer;
 use labrun_lab::model::{DcsKind, FaultKind};
@@ -77,7 +80,7 @@ pub struct Deployment {
     pub placement: Placement,
     /// What edits of its lab have left.
     #[serde(default)]
-    pub edits: crate::edit::EditState,
+    pub edits: EditState,
 }
 
 /// The options of a deployment.
@@ -200,7 +203,7 @@ pub enum NodeControl {
     /// The user's own `ssh`, with `sudo` and systemd on the nodes.
     Ssh {
         /// The settings for all nodes.
-        settings: crate::SshSettings,
+        settings: SshSettings,
         /// The host of each node that is controlled in this way, by the node's name.
         hosts: BTreeMap<String, String>,
         /// Commands that are used instead of ssh where they are given.
@@ -367,16 +370,6 @@ impl Deployment {
             Placement::Local(_) => BackendKind::Local,
             Placement::Docker(_) => BackendKind::Docker,
             Placement::Attached(_) => BackendKind::Attached,
-        }
-    }
-
-    /// Its backend, which keeps a copy of it.
-    pub fn backend(&self) -> Box<dyn Backend> {
-        let deployment = self.clone();
-        match &self.placement {
-            Placement::Local(_) => Box::new(Local { deployment }),
-            Placement::Docker(placement) => Box::new(Containers::created(deployment, &placement.engine)),
-            Placement::Attached(placement) => attached::backend(deployment, &placement.control),
         }
     }
 

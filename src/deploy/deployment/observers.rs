@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::readiness::diagnosis::proxy::ProxyConfig;
 use crate::{Deployment, Placement};
 use labrun_lab::Text;
 use labrun_lab::entry_points::takes_writes;
@@ -40,7 +39,7 @@ impl Deployment {
         let nodes = self.plan.nodes.iter().rev();
         let others = nodes.flat_map(|node| node.entry_points.iter().skip(1));
         page.ports = others.map(|point| (point.name.clone(), selects(point))).collect();
-        page.second_servers = ProxyConfig::written(self).map(|config| config.second_servers()).unwrap_or_default();
+        page.second_servers = self.second_servers();
         page
     }
 

@@ -3,9 +3,9 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::error::{free_space, writable};
 use super::need::{RUN, SHARED_MEMORY};
 use super::{DiskError, Need, Shortage, Space};
+use crate::error::disk::{free_space, writable};
 use crate::{Deployment, NodeControl, NodeLocation, Placement};
 use labrun_engine::{Address, Engine};
 use labrun_lab::{Text, text};

@@ -8,8 +8,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::check::{self, SHM};
-use super::error::mib;
 use super::{DiskError, Space};
+use crate::error::disk::mib;
 use crate::{Backend, BackendKind, Deployment, LogPart};
 use labrun_lab::model::Text;
 use labrun_lab::text;

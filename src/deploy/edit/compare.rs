@@ -11,7 +11,7 @@ use super::differences::differences;
 use super::restart::{self, Cause};
 use super::settings::{agent_config, changed_paths, cluster_of, dynamic, files, members, parameters};
 use super::{Edit, EditState, Obstacle, Step, access_rules, store};
-use crate::start::certificates;
+use crate::deployment::layout::gets_certificates;
 
 pub fn compare(deployed: &Plan, state: &EditState, wanted: &Plan, deletes_data: bool) -> Edit {
     let mut steps =
@@ -20,7 +20,7 @@ pub fn compare(deployed: &Plan, state: &EditState, wanted: &Plan, deletes_data: 
     let mut obstacles = of_whole(deployed, wanted);
     let mut restarts = Vec::new();
     let has_new_authority = wanted.certificates.keys().any(|name| !deployed.certificates.contains_key(name))
-        || wanted.nodes.iter().any(|node| certificates::are_for(wanted, node) && deployed.node(&node.name).is_none());
+        || wanted.nodes.iter().any(|node| gets_certificates(wanted, node) && deployed.node(&node.name).is_none());
 
     for new in &wanted.nodes {
         let node = || new.name.clone();
@@ -42,7 +42,7 @@ pub fn compare(deployed: &Plan, state: &EditState, wanted: &Plan, deletes_data: 
             ))
         }));
 
-        let has_new_certificates = has_new_authority && certificates::are_for(wanted, new);
+        let has_new_certificates = has_new_authority && gets_certificates(wanted, new);
         if let Some(cause) = restart::cause((deployed, old), (wanted, new)) {
             restarts.push((old, cause));
         } else if has_new_certificates && !restart::reloads(old) {

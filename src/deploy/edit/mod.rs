@@ -4,32 +4,27 @@ mod access_rules;
 pub(crate) mod apply;
 mod compare;
 mod differences;
-mod error;
 mod obstacle;
 mod options;
 mod request;
 mod restart;
 mod settings;
-mod step;
 mod store;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use serde::Serialize;
 
-use serde::{Deserialize, Serialize};
-
+pub use crate::deployment::{EditState, Step};
+pub use crate::error::EditError;
 pub use differences::Difference;
-pub use error::EditError;
 use labrun_lab::{Text, text};
 use labrun_topology::NodePlan;
 pub use obstacle::{Obstacle, refusal};
 pub use options::WrittenOptions;
-pub use request::Existing;
 pub(crate) use request::{Wanted, wanted};
 use restart::Cause;
 pub use restart::Restart;
-pub use step::Step;
 
 /// How a lab differs from its deployment, and what `deploy` does about it.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -89,19 +84,6 @@ impl Edit {
             Err(obstacle) => self.obstacles.push(obstacle),
         }
     }
-}
-
-/// What the state file keeps about edits.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct EditState {
-    /// During an edit, the steps that are not known to be done. The next `deploy` does them for the lab that it gets, which
-    /// completes or reverts the edit.
-    pub unfinished: Option<Vec<Step>>,
-    /// Removed nodes whose data is kept.
-    pub retired: Vec<NodePlan>,
-    /// By cluster, the only node that may lead until the edit has restarted it or its store.
-    #[serde(default)]
-    pub reserved_leaders: BTreeMap<String, String>,
 }
 
 /// The items as an indented list.

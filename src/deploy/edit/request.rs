@@ -13,22 +13,9 @@ use super::obstacle::remedies;
 use super::restart::Cause;
 use super::{Edit, EditError, Obstacle, Step, bullets};
 use crate::backends::local::programs::Search;
+use crate::placement::{lasting, replanned};
 use crate::readiness::completeness::command;
-use crate::start::placement::{lasting, replanned};
-use crate::{BackendKind, DeployError, Deployment, Phase, Placement, Programs, Request};
-
-/// What `deploy` does with an existing deployment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Existing {
-    /// It uses it only if nothing differs.
-    Keep,
-    /// It applies the difference.
-    Edit,
-    /// The same, and it deletes the data of removed nodes.
-    EditAndDeleteData,
-    /// It removes it with its data.
-    Replace,
-}
+use crate::{BackendKind, DeployError, Deployment, Existing, Phase, Placement, Programs, Request};
 
 /// What a deployment should become.
 pub struct Wanted {

@@ -4,7 +4,7 @@ use labrun_lab::{Text, text};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use super::diagnosis::log_excerpt;
+use crate::nodes::watch::log_excerpt;
 use crate::{DeployError, DeployedNode, Deployment, NodeStatus, Progress};
 use labrun_observe::{ClusterView, NotReady, SuspectedCause, not_ready};
 use labrun_operation::wait::{Answer, Unmet, until};

@@ -34,6 +34,20 @@ pub async fn check_complete(deployment: &Deployment, faulty: &[String]) -> Resul
     })
 }
 
+/// Whether all nodes are running.
+pub async fn all_run(deployment: &Deployment) -> Result<bool, DeployError> {
+    let backend = deployment.backend();
+    for node in &deployment.nodes {
+        match backend.status(&node.name).await {
+            Ok(NodeStatus::Running { .. }) => {}
+            Ok(_) => return Ok(false),
+            Err(DeployError::Engine(error)) if error.is_missing() => return Ok(false),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(true)
+}
+
 /// What to do if all nodes are stopped, as after a restart of the computer. Waiting does not help then.
 pub async fn advice_if_stopped(deployment: &Deployment) -> Option<Text> {
     let backend = deployment.backend();
@@ -89,7 +103,7 @@ fn help(deployment: &Deployment) -> Text {
 /// The command that deploys it with the same options.
 pub fn command(deployment: &Deployment) -> String {
     let Options { port_offset, publish, user, publish_on, backend } = &deployment.options;
-    let mut words = vec![format!("labrun deploy {}", crate::location::quoted(deployment.lab_source.as_ref()))];
+    let mut words = vec![format!("labrun deploy {}", crate::paths::quoted(deployment.lab_source.as_ref()))];
     let mut option = |is_set: bool, text: String| words.extend(is_set.then_some(text));
     option(deployment.name != deployment.plan.lab, format!("--name {}", deployment.name));
     option(*backend != BackendKind::Local, format!("--backend {}", backend.name()));

@@ -1,7 +1,6 @@
-//! Whether nodes and clusters are ready, and why not.
+//! Whether a deployment and its clusters are ready, and why not.
 
 pub mod cluster;
 pub mod completeness;
 pub mod diagnosis;
-pub mod probe;
 pub mod unready;

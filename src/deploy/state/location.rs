@@ -6,9 +6,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::file::{self, FolderId, name_of};
 use crate::backends::local;
 use crate::deployment::NODES;
+pub use crate::paths::{command, quoted};
+use crate::paths::{name_of, options};
+use crate::state_file::{self, FolderId};
 use crate::{DeployError, Deployment, LocalPlacement, NodeLocation, Placement};
 use labrun_lab::{Text, text};
 
@@ -58,7 +60,7 @@ impl Location {
 
 /// Whether the deployment is still in the folder `from`. If that folder cannot be read, it may be there.
 fn is_still_in(deployment: &Deployment, from: &Path) -> bool {
-    match file::read(from) {
+    match state_file::read(from) {
         // Containers are found by the path of the folder: they belong to whatever is deployed there now.
         Ok(Some((there, _))) => {
             there.created == deployment.created || matches!(deployment.placement, Placement::Docker(_))
@@ -141,27 +143,6 @@ fn way_back(dir: &Path, from: &Path) -> Option<Text> {
     Some(text!("{make}mv {} {}", quoted(dir), quoted(from)))
 }
 
-/// A labrun command for the deployment in `dir`, from anywhere.
-pub fn command(verb: &str, dir: &Path) -> String {
-    format!("labrun {verb} {}", options(dir))
-}
-
-fn options(dir: &Path) -> String {
-    format!("--output {} --name {}", quoted(dir.parent().unwrap_or(dir)), name_of(dir))
-}
-
-/// A path as a word for the shell.
-pub fn quoted(path: &Path) -> String {
-    let text = path.to_string_lossy();
-    // cmd knows no single quotes.
-    if labrun_operation::launched::get().is_some_and(|launched| launched.is_windows) {
-        let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
-        return if is_plain { text.into_owned() } else { format!("\"{text}\"") };
-    }
-    // A path cannot contain the one character that cannot be quoted.
-    shlex::try_quote(&text).map_or_else(|_| text.to_string(), |word| word.into_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use std::fs;
@@ -171,7 +152,7 @@ mod tests {
     use labrun_engine::Address;
 
     fn location_in(dir: &Path) -> Location {
-        let (deployment, written_in) = file::read(dir).unwrap().unwrap();
+        let (deployment, written_in) = state_file::read(dir).unwrap().unwrap();
         Location::of(&deployment, written_in, dir)
     }
 
@@ -191,12 +172,12 @@ mod tests {
         };
         let mut deployment = testing::deployment();
         (deployment.dir, deployment.placement) = (one.clone(), Placement::Docker(placement));
-        file::write(&deployment).unwrap();
-        fs::copy(one.join(file::STATE_FILE), copy.join(file::STATE_FILE)).unwrap();
+        state_file::write(&deployment).unwrap();
+        fs::copy(one.join(state_file::STATE_FILE), copy.join(state_file::STATE_FILE)).unwrap();
         assert_eq!(location_in(&one), Location::Here);
         assert_eq!(location_in(&copy), Location::Elsewhere { original: one.clone() });
         deployment.created = "2026-12-01T00:00:00Z".to_owned();
-        file::write(&deployment).unwrap();
+        state_file::write(&deployment).unwrap();
         assert_eq!(location_in(&copy), Location::Elsewhere { original: one.clone() });
         fs::rename(&one, &moved).unwrap();
         assert_eq!(location_in(&moved), Location::Moved { from: one.clone() });

@@ -7,7 +7,6 @@
 //! The shared folders of Docker Desktop can grant a lock twice. So in the launcher's container, a command also locks a file of
 //! that container.
 
-use std::fmt;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{ErrorKind, Read, Seek, Write};
@@ -17,8 +16,9 @@ use std::time::Duration;
 
 use nix::fcntl::{Flock, FlockArg};
 
-use super::file::name_of;
 use crate::DeployError;
+pub use crate::error::Holder;
+use crate::paths::name_of;
 use labrun_operation::file_error::FileAct;
 use labrun_operation::launched;
 
@@ -124,36 +124,6 @@ impl Drop for Lock {
 /// The command that holds the lock of the deployment in `dir`.
 pub fn running_command(dir: &Path) -> Option<Holder> {
     holder(&mut File::open(dir.join(LOCK_FILE)).ok()?)
-}
-
-/// The holder of a lock.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Holder {
-    /// The process.
-    pub pid: i32,
-    /// Its command.
-    pub command: String,
-}
-
-impl Holder {
-    /// The end of a sentence that says how to stop it. A pid of the launcher's container means another process outside.
-    pub fn how_to_stop(&self) -> String {
-        match launched::get() {
-            Some(_) => {
-                labrun_lab::localized!(" или нажмите Ctrl-C в его терминале", ", or press Ctrl-C in its terminal")
-            }
-            None => labrun_lab::localized!(" или остановите его: kill {}", ", or stop it: kill {}", self.pid),
-        }
-    }
-}
-
-impl fmt::Display for Holder {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match launched::get() {
-            Some(_) => write!(f, "`{}`", self.command),
-            None => write!(f, "`{}` (pid {})", self.command, self.pid),
-        }
-    }
 }
 
 /// Reads the holder of the lock from this file.

@@ -1,14 +1,14 @@
 //! Finds a deployment by its output folder and name, and checks that it belongs to that folder.
 
-pub(crate) mod file;
 pub mod location;
 pub mod lock;
 pub mod missing;
 
 use std::path::{Path, PathBuf};
 
-use crate::{DeployError, Deployment, Placement};
-pub use file::{STATE_FILE, name_of, write};
+pub use crate::paths::name_of;
+pub use crate::state_file::{STATE_FILE, write};
+use crate::{DeployError, Deployment, Placement, state_file};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::launched;
 use location::Location;
@@ -50,7 +50,7 @@ pub fn read(dir: &Path) -> Result<Option<Deployment>, DeployError> {
 
 /// The state file in `dir` as it was written, wherever its deployment is.
 pub fn stored(dir: &Path) -> Result<Option<Deployment>, DeployError> {
-    Ok(file::read(dir)?.map(|(deployment, _)| deployment))
+    Ok(state_file::read(dir)?.map(|(deployment, _)| deployment))
 }
 
 /// Outside the launcher's container, the nodes in it would look stopped and their data deleted.
@@ -75,7 +75,7 @@ pub fn look(dir: &Path) -> Result<Option<(Deployment, Location)>, DeployError> {
 
 /// The unchanged state in `dir`, and the location of its deployment.
 pub fn locate(dir: &Path) -> Result<Option<(Deployment, Location)>, DeployError> {
-    let Some((deployment, written_in)) = file::read(dir)? else { return Ok(None) };
+    let Some((deployment, written_in)) = state_file::read(dir)? else { return Ok(None) };
     let location = Location::of(&deployment, written_in, dir);
     Ok(Some(match deployment.placement {
         // The folder of an attached cluster contains only the state file and the runs, which work in any folder.

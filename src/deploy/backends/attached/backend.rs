@@ -7,8 +7,8 @@ use async_trait::async_trait;
 use super::commands::{self, Act};
 use super::subject;
 use crate::backends::local::{Remains, take_down};
-use crate::readiness::probe;
-use crate::start::waves;
+use crate::nodes::probe;
+use crate::nodes::waves;
 use crate::trial::Trial;
 use crate::{
     Backend, DeployError, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeAction, NodeCommands, NodeStatus,

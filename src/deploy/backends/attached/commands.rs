@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
-use crate::backends::log::LastLines;
+use crate::control::log::LastLines;
 use crate::{DeployError, ExecOutput, LogPart, LogSink, NodeAction, NodeCommands};
 use labrun_lab::localized;
 use labrun_lab::model::FaultKind;

@@ -6,9 +6,10 @@ pub(crate) mod ssh;
 mod subject;
 
 use super::containers::Containers;
+use super::containers::trial::{self, Folder, InEngine, Origin};
 use super::containers::{self, names};
 use super::local::{Remains, take_down};
-use crate::trial::{self, Folder, InEngine, Origin, Trial};
+use crate::trial::Trial;
 use crate::{Backend, DeployError, Deployment, NodeControl, Progress};
 use backend::CommandBackend;
 use labrun_lab::model::Text;

@@ -5,26 +5,7 @@ use bollard::query_parameters::InspectImageOptions;
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::text;
 
-/// The state of a container, and its image.
-#[derive(Debug, Clone, Default)]
-pub struct ContainerFacts {
-    /// The engine's word, such as `running`.
-    pub state: String,
-    /// The result of its health check, if it has one.
-    pub health: Option<String>,
-    /// Its exit code, if it has ended.
-    pub exit_code: Option<i64>,
-    /// How often the engine has restarted it.
-    pub restarts: i64,
-    /// The user with which it starts: a name or a number, possibly with a group.
-    pub user: String,
-    /// Its `command`, or else its entry point.
-    pub command: Vec<String>,
-    /// The user that its image sets.
-    pub image_user: String,
-    /// The size of its image's unpacked layers.
-    pub image_bytes: i64,
-}
+use crate::ContainerFacts;
 
 pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineError> {
     let found = engine.container(name).inspect().await?;

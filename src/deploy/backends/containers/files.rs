@@ -1,7 +1,7 @@
 //! Copies files into a container. A bind mount would require them on the engine's machine.
 
 use crate::DeployError;
-use crate::backends::no_file;
+use crate::control::no_file;
 use labrun_engine::container::Container;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::ConfigFile;

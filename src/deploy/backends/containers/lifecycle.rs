@@ -10,10 +10,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::remains::Images;
+use super::trial::{self, InEngine, Origin};
 use super::{Containers, create, gate, image, names, remains};
 use crate::backends::local::programs::Search;
 use crate::backends::local::{Remains, take_down};
-use crate::trial::{self, InEngine, Origin, Subject, Trial};
+use crate::trial::{Subject, Trial};
 use crate::{Backend, DeployError, Deployment, DockerPlacement, NodeStatus, Placement, Progress};
 use labrun_engine::{Address, Engine};
 use labrun_lab::model::{AgentKind, Text};

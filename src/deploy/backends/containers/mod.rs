@@ -6,7 +6,6 @@ pub mod client;
 mod context;
 mod create;
 mod editable;
-mod error;
 mod facts;
 pub mod files;
 mod gate;
@@ -22,18 +21,22 @@ mod resolver;
 mod routes;
 pub mod shield;
 pub mod start_order;
+pub mod trial;
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use bollard::models::{ContainerState, ContainerStateStatusEnum, HealthStatusEnum};
+use bollard::models::ContainerState;
 use labrun_diagnosis::Process;
 use tokio::sync::OnceCell;
 
 use super::attached;
-use super::no_file;
-use crate::start::waves;
+use crate::control::container::{ContainerFacts, process_of};
+use crate::control::no_file;
+use crate::control::program::MARK;
+pub use crate::error::DockerError;
+use crate::nodes::waves;
 use crate::trial::Trial;
 use crate::{
     Backend, DeployError, DeployedNode, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeLocation,
@@ -41,8 +44,6 @@ use crate::{
 };
 pub use addresses::{check, choose, networks_are_here, nodes, other_machine};
 pub use create::network as create_network;
-pub use error::DockerError;
-pub use facts::ContainerFacts;
 pub use gate::provide as provide_gate;
 pub use image::{id as image_id, inspect_base};
 use labrun_engine::container::Container;
@@ -217,7 +218,7 @@ impl Backend for Containers {
 
     async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError> {
         let mut env = self.environment(node)?;
-        env.push(format!("{}={mark}", super::program::MARK));
+        env.push(format!("{MARK}={mark}"));
         let ran = self.container(node).await?.exec(argv, &env, Duration::MAX).await?;
         Ok(ExecOutput { code: ran.code, stdout: ran.stdout, stderr: ran.stderr, left_out: ran.left_out })
     }
@@ -298,22 +299,6 @@ fn status_of(state: &ContainerState, restarts: u32) -> NodeStatus {
     }
     let pid = state.pid.and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
     if is(state.running) { NodeStatus::Running { pid, restarts } } else { NodeStatus::Stopped }
-}
-
-/// What has become of a container's first process.
-pub fn process_of(state: &ContainerState, restarts: u32) -> Process {
-    use ContainerStateStatusEnum::{EXITED, RESTARTING, RUNNING};
-    let unhealthy = state.health.as_ref().filter(|health| health.status == Some(HealthStatusEnum::UNHEALTHY));
-    match (state.status, unhealthy) {
-        (Some(EXITED | RESTARTING), _) if state.oom_killed == Some(true) => Process::OutOfMemory,
-        (Some(EXITED), _) => Process::Exited(state.exit_code.unwrap_or_default()),
-        (Some(RUNNING | RESTARTING), _) if restarts > 0 => Process::Restarted(restarts),
-        (Some(RUNNING), Some(health)) => {
-            Process::Unhealthy(health.log.iter().flatten().last().and_then(|it| it.output.clone()).unwrap_or_default())
-        }
-        (Some(RUNNING), None) => Process::Running,
-        _ => Process::Stopped,
-    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,9 @@ use std::path::Path;
 use labrun_supervise::ports::Listeners;
 use sha2::{Digest, Sha256};
 
-use crate::{DeployError, port_owner};
+use super::run_dir;
+use crate::DeployError;
+use crate::paths::name_of;
 use labrun_topology::{NodePlan, Plan};
 
 /// The default range of blocks: 127.64.0.0 to 127.127.255.255. It does not contain the addresses that systems use
@@ -166,12 +168,18 @@ pub fn held_by(address: SocketAddr) -> Text {
 /// The same with a list of listeners that was read before, for checking several addresses.
 pub fn held_by_one_of(listeners: &Listeners, address: SocketAddr) -> Text {
     match listeners.holder(address) {
-        Some(holder) => match port_owner::of_process(&holder) {
-            Some(dir) => port_owner::held_by(&dir),
+        Some(holder) => match run_dir::deployment_of_process(&holder) {
+            Some(dir) => held_by_deployment(&dir),
             None => text!(": {} (pid {})", " by {} (pid {})", short(&holder.command), holder.pid),
         },
         None => text!(" процессом другого пользователя", " by a process of another user"),
     }
+}
+
+/// ` by the deployment NAME in OUTPUT`.
+pub fn held_by_deployment(dir: &Path) -> Text {
+    let (name, output) = (name_of(dir), dir.parent().unwrap_or(dir).display());
+    text!(" развёртыванием {name} из {output}", " by the deployment {name} in {output}")
 }
 
 /// The beginning of a command line, which is enough to identify the program.

@@ -14,8 +14,10 @@ use nix::sys::signal::Signal;
 
 use super::processes::{is_postgres, is_postmaster};
 use super::{node, run_dir, shared_memory, supervisor};
-use crate::start::certificates;
-use crate::{DeployError, Deployment, LocalPlacement, Placement, Progress, state};
+use crate::deployment::layout::CERTIFICATES;
+use crate::paths::name_of;
+use crate::state_file::STATE_FILE;
+use crate::{DeployError, Deployment, LocalPlacement, Placement, Progress};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::launched::VOLUME;
 use labrun_operation::wait::{Answer, until};
@@ -27,13 +29,13 @@ const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 /// The other entries of a deployment's folder, apart from `nodes/`, `runs/` and the lock. The state file comes last.
 const OWN: [&str; 8] = [
     "project",
-    certificates::FOLDER,
+    CERTIFICATES,
     run_dir::BIN,
     "faults.jsonl",
     "step.sock",
     "step.log",
     ".deployment.json.new",
-    state::STATE_FILE,
+    STATE_FILE,
 ];
 
 /// What is known about a deployment to remove.
@@ -61,7 +63,7 @@ impl Remains {
     /// Determines it from the folder `dir`, without a state file.
     pub fn in_folder(dir: &Path) -> Remains {
         let run_dirs = std::iter::once(dir.to_owned()).chain(run_dir::of_origin(dir)).collect();
-        Remains { name: state::name_of(dir), dir: dir.to_owned(), run_dirs }
+        Remains { name: name_of(dir), dir: dir.to_owned(), run_dirs }
     }
 
     /// Whether there is anything to remove.

@@ -9,7 +9,7 @@ use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
 use super::{dir_of, network, place_of, run_dir, service, supervisor, user};
-use crate::backends::program::{MARK, NOT_FOUND};
+use crate::control::program::{MARK, NOT_FOUND};
 use crate::{DeployError, DeployedNode, Deployment, ExecOutput};
 use labrun_engine::Pipes;
 use labrun_lab::text;

@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::backends::log::FromEnd;
+use crate::control::log::FromEnd;
 use crate::{DeployError, LogPart, LogSink};
 use labrun_lab::text;
 use labrun_operation::file_error::FileAct;

@@ -10,7 +10,7 @@ pub mod addresses;
 mod config;
 mod destroy;
 mod editable;
-pub(super) mod exec;
+pub(crate) mod exec;
 pub(crate) mod folder;
 mod links;
 mod logs;

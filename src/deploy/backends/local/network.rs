@@ -148,7 +148,7 @@ pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Resu
         Some(switch) => switch,
         None => {
             let folders = supervisor::folders_in(&nodes_dir);
-            for folder in folders.iter().filter(|folder| crate::state::name_of(folder).starts_with(SWITCH)) {
+            for folder in folders.iter().filter(|folder| crate::paths::name_of(folder).starts_with(SWITCH)) {
                 supervisor::kill_all(folder).await?;
             }
             DirBuilder::new()

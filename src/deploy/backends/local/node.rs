@@ -22,7 +22,7 @@ use nix::unistd::User;
 
 use super::folder::NodeFolder;
 use super::service;
-use crate::start::certificates;
+use crate::backends::certificates;
 use crate::{DeployError, Deployment};
 use labrun_lab::on_disk::LargeFile;
 use labrun_lab::text;

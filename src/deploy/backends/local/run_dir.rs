@@ -28,6 +28,7 @@ use crate::{DeployError, Deployment};
 use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_operation::launched;
+use labrun_supervise::ports::Holder;
 
 /// The places for run folders. The first accessible one is used. Data in /var/tmp survives a restart of the machine.
 const ELSEWHERE: [&str; 2] = ["/var/tmp", "/tmp"];
@@ -147,6 +148,13 @@ pub fn of_origin(dir: &Path) -> Vec<PathBuf> {
 /// The deployment's folder, if `run_dir` is in another place.
 pub fn origin(run_dir: &Path) -> Option<PathBuf> {
     Some(std::ffi::OsString::from_vec(std::fs::read(run_dir.join(ORIGIN)).ok()?).into())
+}
+
+/// The folder of the deployment, if the process is the supervisor of a local node. That runs in the node's folder.
+pub fn deployment_of_process(holder: &Holder) -> Option<PathBuf> {
+    let node = labrun_supervise::working_dir(holder.pid).filter(|_| holder.command.contains(" supervise "))?;
+    let run_dir = node.parent().filter(|nodes| nodes.ends_with(NODES))?.parent()?;
+    Some(origin(run_dir).unwrap_or_else(|| run_dir.to_owned()))
 }
 
 /// Whether [`choose`] could have created `path`. `destroy` removes nothing else outside the deployment's folder.

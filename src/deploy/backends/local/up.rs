@@ -1,7 +1,7 @@
 //! Prepares the start of nodes: checks that their ports are free and creates their folders.
 
 use super::{Local, addresses, dir_of, node, programs, run_dir, supervisor};
-use crate::start::waves;
+use crate::nodes::waves;
 use crate::{DeployError, DeployedNode, Deployment, NodeStatus, Progress};
 use labrun_topology::{NodePlan, Plan};
 

@@ -23,10 +23,10 @@ use labrun_topology::{NodePlan, Plan};
 use super::restart::without_master_mode;
 use super::settings::{in_order, members};
 use super::{EditError, Restart, Step, Wanted};
+use crate::backends::certificates;
+use crate::nodes::watch::log_excerpt;
 use crate::readiness::cluster::ready_limit;
 use crate::readiness::completeness::command;
-use crate::readiness::diagnosis::log_excerpt;
-use crate::start::certificates;
 use crate::{DeployError, Deployment, Phase, Progress, state};
 
 /// An edit in progress.

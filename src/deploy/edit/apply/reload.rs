@@ -10,10 +10,10 @@ use labrun_topology::{ConfigFile, NodePlan, Service};
 use serde_json::json;
 
 use super::Editor;
+use crate::backends::certificates;
 use crate::edit::restart::Cause;
 use crate::edit::settings::members;
 use crate::edit::{Step, access_rules};
-use crate::start::certificates;
 use crate::{DeployError, DeployedNode};
 
 /// The time limit for a node to show that it has reloaded.

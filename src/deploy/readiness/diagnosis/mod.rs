@@ -3,8 +3,7 @@
 mod cause;
 mod locate;
 mod misrouting;
-mod nodes;
-pub(crate) mod proxy;
+mod proxy;
 mod stability;
 mod symptoms;
 mod watch;
@@ -12,7 +11,6 @@ mod watch;
 use labrun_diagnosis::Diagnosis;
 
 pub use self::locate::locate;
-pub use self::nodes::{NodeWatch, log_excerpt};
 pub use self::proxy::proxy_mistake;
 pub use self::watch::{Awaited, Concern, Watch};
 use crate::Backend;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use labrun_compose::{Submission, routing};
-use labrun_formats::haproxy::{self, Pool, Server};
+use labrun_formats::haproxy::{Pool, Server};
 use labrun_lab::design::Tags;
 use labrun_lab::design::rules::Defect;
 use labrun_lab::design::rules::proxy::{ProxyMistake, ServerPorts};
@@ -12,7 +12,8 @@ use labrun_lab::text;
 use labrun_topology::Service;
 
 use super::watch::settings;
-use crate::{BackendKind, Deployment};
+use crate::Deployment;
+use crate::deployment::proxy::node_of_server;
 
 /// The entry point for writes. The default stands for a configuration that labrun cannot read.
 #[derive(Debug, Clone, Default)]
@@ -62,23 +63,10 @@ impl ProxyConfig {
         Some(config)
     }
 
-    /// The same without the purpose of the entry point and the tags of the nodes, which the file does not contain.
-    pub fn written(deployment: &Deployment) -> Option<ProxyConfig> {
-        let is_own = deployment.kind() != BackendKind::Attached;
-        let file = deployment.plan.project.iter().find(|file| is_own && file.path.ends_with(".cfg"))?;
-        let others = || deployment.plan.nodes.iter().flat_map(|node| node.entry_points.iter().skip(1));
-        let pools = haproxy::read(&file.content, &str::to_owned).pools;
-        let mut pool =
-            pools.into_iter().find(|pool| !pool.servers.is_empty() && others().all(|it| it.name != pool.name));
-
-        // A server that is a PgBouncer has the name of the node behind it.
-        for server in pool.iter_mut().flat_map(|pool| &mut pool.servers) {
-            if deployment.node(&server.host).is_some_and(|node| node.console().is_some()) {
-                server.host.clone_from(&server.name);
-                server.check_port = server.check_port.or(server.port);
-                server.port = None;
-            }
-        }
+    /// The same without the purpose of the entry point and the tags of the nodes.
+    fn written(deployment: &Deployment) -> Option<ProxyConfig> {
+        deployment.proxy_file()?;
+        let pool = deployment.main_pool();
 
         let nodes = deployment.main_members().filter_map(|node| match node.service {
             Service::Postgres { sql_port, rest_port, .. } => Some(Destination {
@@ -131,19 +119,6 @@ impl ProxyConfig {
         self.servers().iter().find(|server| node.hosts.contains(&server.host))
     }
 
-    /// The names of the additional servers, each with its node.
-    pub fn second_servers(&self) -> Vec<(String, String)> {
-        let second = self.servers().iter().filter(|server| self.node_of(&server.name) != server.name);
-        second.map(|server| (server.name.clone(), server.host.clone())).collect()
-    }
-
-    /// The node that a server's name means. A node's second server, such as one with another health check, has its own name.
-    fn node_of<'a>(&'a self, name: &'a str) -> &'a str {
-        let named = |name: &str| self.servers().iter().find(|server| server.name == name);
-        let is_node = self.node(name).is_some();
-        named(name).filter(|server| !is_node && named(&server.host).is_some()).map_or(name, |server| &server.host)
-    }
-
     /// A mistake in a lab that health checks do not show.
     fn mistake(&self) -> Option<Defect> {
         if self.pool.as_ref()?.http.is_some() {
@@ -151,7 +126,7 @@ impl ProxyConfig {
         }
         for server in self.servers() {
             let Some(node) = self.node(&server.host) else { continue };
-            if self.node_of(&server.name) != node.name {
+            if node_of_server(self.servers(), &server.name, |name| self.node(name).is_some()) != node.name {
                 return Some(misnamed(&server.name, &node.name));
             }
             if let Some(mistake) = ServerPorts::from(server).mistake_in_port(node.sql) {
@@ -183,6 +158,8 @@ fn misnamed(server: &str, node: &str) -> Defect {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use labrun_formats::haproxy;
+
     use super::*;
 
     pub const RIGHT: &str = "listen stats\n mode http\n bind *:7000\nlisten postgres\n option httpchk\n \
@@ -230,6 +207,5 @@ pub(super) mod tests {
     fn a_second_server_for_a_node_is_no_mistake() {
         let second = " server a-tls a:5432 check port 8008 check-ssl\n server b";
         assert_eq!(read(&RIGHT.replace(" server b", second)).mistake(), None);
-        assert_eq!(read(&RIGHT.replace(" server b", second)).second_servers(), [("a-tls".into(), "a".into())]);
     }
 }

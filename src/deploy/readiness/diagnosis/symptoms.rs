@@ -9,7 +9,7 @@ use labrun_topology::Service;
 
 use super::Concern;
 use super::cause::is_up;
-use crate::readiness::probe::unready_reason;
+use crate::nodes::probe::unready_reason;
 use crate::{Backend, BackendKind, Deployment};
 
 /// How a node fails at its job.

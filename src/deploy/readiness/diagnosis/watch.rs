@@ -9,12 +9,12 @@ use labrun_observe::{ClusterView, Observer};
 use labrun_topology::{Service, Timing};
 use serde_json::Value;
 
-use super::NodeWatch;
 use super::cause::{Findings, apart, lost_majority, same_name, without_agents};
 use super::proxy::ProxyConfig;
 use super::stability::Stability;
 use super::symptoms::{Symptom, symptom, unapplied_wal};
-use crate::readiness::probe;
+use crate::nodes::probe;
+use crate::nodes::watch::NodeWatch;
 use crate::{Backend, BackendKind, Deployment};
 
 /// The time between two observations.

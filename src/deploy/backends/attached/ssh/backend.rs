@@ -10,12 +10,12 @@ use tokio::time::Instant;
 use super::super::backend::CommandBackend;
 use super::host::{Host, own_address_towards};
 use super::script::Answer;
-use super::{SshProblem, SshSettings, network};
-use crate::start::waves;
+use super::{SshProblem, network};
+use crate::nodes::waves;
 use crate::trial::Trial;
 use crate::{
     Backend, DeployError, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeAction, NodeCommands, NodeControl,
-    NodeStatus, Placement, ProcessGroup, ProcessSignal, Processes, Progress,
+    NodeStatus, Placement, ProcessGroup, ProcessSignal, Processes, Progress, SshSettings,
 };
 use labrun_lab::model::{FaultKind, Text};
 use labrun_lab::text;

@@ -9,8 +9,8 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
 use super::script::{Answer, Values, script};
-use super::{SshProblem, SshSettings, shared};
-use crate::{DeployedNode, Deployment};
+use super::{SshProblem, shared};
+use crate::{DeployedNode, Deployment, SshSettings};
 use labrun_lab::{Text, text};
 use labrun_observe::sql;
 use labrun_operation::output::LimitedOutput;

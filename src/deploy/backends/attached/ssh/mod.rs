@@ -7,11 +7,9 @@ mod host;
 mod network;
 mod problem;
 mod script;
-mod settings;
 mod shared;
 
 pub use backend::SshBackend;
 pub use check::check_ssh;
 pub use network::network_ends;
 pub use problem::SshProblem;
-pub use settings::SshSettings;

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use nix::unistd::{Uid, User};
 
-use super::Request;
 use crate::backends::containers;
 use crate::backends::local::addresses::{self, Addresses};
 use crate::backends::local::{self, access, neighbours, network, programs, run_dir};
 use crate::deployment::STATE_FORMAT;
+use crate::request::Request;
 use crate::{
     BackendKind, DeployError, DeployedNode, Deployment, LocalPlacement, NodeLocation, Options, Phase, Placement,
     Programs, state,

@@ -1,5 +1,7 @@
 //! Runs a trial in a container engine.
 
+mod folder;
+
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,8 +12,10 @@ use bollard::query_parameters::{
     CreateContainerOptionsBuilder, RemoveContainerOptionsBuilder, RestartContainerOptionsBuilder,
 };
 
-use super::{Folder, Steps, Subject, Trial, TrialContainer};
-use crate::backends::containers::{build, names, remains};
+pub use folder::Folder;
+
+use super::{build, names, remains};
+use crate::trial::{Steps, Subject, Trial, TrialContainer};
 use crate::{DeployError, Progress};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::text;

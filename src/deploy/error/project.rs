@@ -46,7 +46,7 @@ pub enum ProjectError {
 }
 
 impl ProjectError {
-    pub(super) fn masked(self, plan: &Plan) -> ProjectError {
+    pub(crate) fn masked(self, plan: &Plan) -> ProjectError {
         match self {
             ProjectError::Compose { command, output } => {
                 ProjectError::Compose { command, output: plan.masked(&output) }

@@ -1,10 +1,21 @@
 //! The errors of nodes and deployments, each with a remedy.
 
-use labrun_lab::{Text, localized};
-use std::path::PathBuf;
+pub(crate) mod disk;
+mod docker;
+mod edit;
+mod holder;
+mod project;
 
-use crate::disk::DiskError;
-use crate::state::lock::Holder;
+use std::path::{Path, PathBuf};
+
+pub use disk::DiskError;
+pub use docker::DockerError;
+pub use edit::EditError;
+pub use holder::Holder;
+pub use project::ProjectError;
+
+use crate::paths;
+use labrun_lab::{Text, localized, text};
 use labrun_operation::file_error::{FileAct, FileError};
 
 /// An error of a node or deployment.
@@ -24,7 +35,7 @@ pub enum DeployError {
     /// A port to publish is in use.
     #[error("{}", localized!("порт {port} на 127.0.0.1, который публикует {node}, уже занят{holder}", 
         "port {port} on 127.0.0.1, published by {node}, is already in use{holder}"))]
-    #[diagnostic(code(LR0302), help("{}", crate::port_owner::advice(owner.as_deref())))]
+    #[diagnostic(code(LR0302), help("{}", advice_for_port(owner.as_deref())))]
     PortTaken {
         /// The port.
         port: u16,
@@ -338,7 +349,7 @@ pub enum DeployError {
     /// An edited lab.
     #[error(transparent)]
     #[diagnostic(transparent)]
-    Edit(#[from] crate::edit::EditError),
+    Edit(#[from] EditError),
     /// A disk that is too small, or full.
     #[error(transparent)]
     #[diagnostic(transparent)]
@@ -358,11 +369,11 @@ pub enum DeployError {
     /// A deployment in containers.
     #[error(transparent)]
     #[diagnostic(transparent)]
-    Docker(#[from] crate::backends::containers::DockerError),
+    Docker(#[from] DockerError),
     /// The copy of a compose project cannot be planned or started.
     #[error(transparent)]
     #[diagnostic(transparent)]
-    Project(#[from] crate::compose_copy::ProjectError),
+    Project(#[from] ProjectError),
     /// A signal asked labrun to stop.
     #[error("{}", localized!("прервано", "interrupted"))]
     #[diagnostic(code(LR0316), help("{left}"))]
@@ -385,5 +396,19 @@ impl DeployError {
     /// The error of an operation on a process.
     pub fn process(what: impl Into<Text>, why: impl std::fmt::Display) -> DeployError {
         DeployError::Process { what: what.into(), why: Text::of(why) }
+    }
+}
+
+/// What to do about a port that is in use. `owner` is the folder of the deployment that has it.
+fn advice_for_port(owner: Option<&Path>) -> Text {
+    match owner.map(|dir| paths::command("destroy", dir)) {
+        Some(command) => text!(
+            "сдвиньте все публикуемые порты: --port-offset 10000; или удалите то развёртывание вместе с данными: {command}",
+            "move all published ports: --port-offset 10000; or remove that deployment with its data: {command}"
+        ),
+        None => text!(
+            "освободите его или сдвиньте все публикуемые порты: --port-offset 10000",
+            "free it, or move all published ports: --port-offset 10000"
+        ),
     }
 }

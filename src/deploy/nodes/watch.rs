@@ -11,7 +11,7 @@ use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_topology::Service;
 
-use crate::backends::containers::process_of;
+use crate::control::container::process_of;
 use crate::{Backend, BackendKind, DeployedNode, LogPart};
 
 /// How far back a log is read.
@@ -106,12 +106,12 @@ impl<'a> NodeWatch<'a> {
     }
 
     /// What was logged until now counts as logged at the next look.
-    pub(super) fn begin_wait(&mut self) {
+    pub(crate) fn begin_wait(&mut self) {
         self.looks.clear();
     }
 
     /// The origin of the error that a node keeps repeating. In a project, it may work nevertheless.
-    pub(super) fn lasting_error(&self, seen: &Observations<'_>, node: &Node) -> Option<Origin> {
+    pub(crate) fn lasting_error(&self, seen: &Observations<'_>, node: &Node) -> Option<Origin> {
         let found = seen.of_node(node).filter(|_| matches!(self.source, Source::Backend(_)))?;
         let (looks, (first, last)) = (self.looks.get(&node.name)?, seen.span_of_error(node)?);
         let time_of =

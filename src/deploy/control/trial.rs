@@ -5,15 +5,9 @@
 //! labelled objects in the engine: the image `NAME-tried/…` and the container `NAME-tried-NODE`, which has no ports,
 //! volumes or network and runs only `sleep`. It does not affect the cluster and writes nothing to disk.
 
-mod folder;
-mod in_engine;
-
 use async_trait::async_trait;
 
 use crate::DeployError;
-
-pub use folder::Folder;
-pub use in_engine::{InEngine, Origin, leftovers};
 
 /// The subject of a trial.
 #[derive(Debug, Clone, PartialEq, Eq)]

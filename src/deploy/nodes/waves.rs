@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 
-use crate::readiness::diagnosis::log_excerpt;
-use crate::readiness::probe;
+use crate::nodes::probe;
+use crate::nodes::watch::log_excerpt;
 use crate::{Backend, DeployError, DeployedNode, NodeStatus, Progress};
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_topology::Service;

@@ -20,34 +20,20 @@ use rcgen::{
 };
 
 use crate::backends::local::folder::NodeFolder;
-use crate::state::name_of;
+use crate::deployment::layout::{AUTHORITY_FILE, CERTIFICATES, gets_certificates};
+use crate::paths::name_of;
 use crate::{DeployError, Deployment};
 use labrun_lab::model::Certificate;
 use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{ConfigFile, NodePlan, Plan, Service};
 
-/// The name of the folder: in the deployment's folder, and beside a node's configuration file.
-pub const FOLDER: &str = "certificates";
-const AUTHORITY_FILE: &str = "ca.crt";
 const AUTHORITY_DAYS: i16 = 3650;
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Whether the node gets certificates.
-pub fn are_for(plan: &Plan, node: &NodePlan) -> bool {
-    !plan.certificates.is_empty() && (node.config().is_some() || matches!(node.service, Service::Generic { .. }))
-}
-
-impl Deployment {
-    /// The file with the certificate of its authority. It exists if the lab has `certificates`.
-    pub fn authority_file(&self) -> std::path::PathBuf {
-        self.dir.join(FOLDER).join(AUTHORITY_FILE)
-    }
-}
-
 /// Creates the certificates of the plan that the deployment in `dir` lacks.
 pub fn create(plan: &Plan, dir: &Path) -> Result<(), DeployError> {
-    let dir = dir.join(FOLDER);
+    let dir = dir.join(CERTIFICATES);
     let former = std::fs::read_to_string(dir.join(AUTHORITY_FILE)).unwrap_or_default();
     // A key is written after its certificate and its authority.
     let exists = |path: &str| {
@@ -67,7 +53,7 @@ pub fn create(plan: &Plan, dir: &Path) -> Result<(), DeployError> {
 /// Removes the certificates that the plan does not have. If their names are used again, they can be for other hosts.
 pub fn remove_unused(plan: &Plan, dir: &Path) -> Result<(), DeployError> {
     let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
-    for folder in entries(&dir.join(FOLDER)) {
+    for folder in entries(&dir.join(CERTIFICATES)) {
         let has_node = plan.node(&name_of(&folder)).is_some();
         for file in entries(&folder) {
             let is_used =
@@ -86,7 +72,7 @@ pub fn for_exported_services(plan: &Plan) -> Result<Vec<ConfigFile>, DeployError
     let in_project = |file: ConfigFile| {
         let (name, rest) = file.path.split_once('/')?;
         plan.nodes.iter().find(|node| node.name == name && matches!(node.service, Service::Generic { .. }))?;
-        Some(ConfigFile { path: format!("{name}/{FOLDER}/{rest}"), ..file })
+        Some(ConfigFile { path: format!("{name}/{CERTIFICATES}/{rest}"), ..file })
     };
     Ok(issue_all(plan, "").map_err(not_issued)?.into_iter().filter_map(in_project).collect())
 }
@@ -97,14 +83,14 @@ fn not_issued(error: rcgen::Error) -> DeployError {
 
 /// The files of a node. Their paths are relative to the folder of its configuration file.
 pub fn of_node(deployment: &Deployment, node: &NodePlan) -> Result<Vec<ConfigFile>, DeployError> {
-    if !are_for(&deployment.plan, node) {
+    if !gets_certificates(&deployment.plan, node) {
         return Ok(Vec::new());
     }
     let own = deployment.plan.certificates.keys().flat_map(|name| [format!("{name}.crt"), format!("{name}.key")]);
     let read = |name: String| {
-        let path = deployment.dir.join(FOLDER).join(&node.name).join(&name);
+        let path = deployment.dir.join(CERTIFICATES).join(&node.name).join(&name);
         let content = std::fs::read_to_string(&path).map_err(DeployError::io(FileAct::Read, &path))?;
-        Ok(file(format!("{FOLDER}/{name}"), content))
+        Ok(file(format!("{CERTIFICATES}/{name}"), content))
     };
     own.chain([AUTHORITY_FILE.to_owned()]).map(read).collect()
 }
@@ -129,7 +115,7 @@ fn issue_all(plan: &Plan, former: &str) -> Result<Vec<ConfigFile>, rcgen::Error>
     let authority = format!("{former}{}", params.self_signed(&key)?.pem());
     let issuer = Issuer::new(params, key);
     let mut files = Vec::new();
-    for node in plan.nodes.iter().filter(|node| are_for(plan, node)) {
+    for node in plan.nodes.iter().filter(|node| gets_certificates(plan, node)) {
         files.push(file(format!("{}/{AUTHORITY_FILE}", node.name), authority.clone()));
         for (name, wanted) in &plan.certificates {
             let key = KeyPair::generate()?;

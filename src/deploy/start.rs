@@ -1,44 +1,21 @@
 //! `deploy`: turns a lab into a running deployment. The state file is written before every step.
 
-pub(crate) mod certificates;
-pub(crate) mod placement;
-pub(crate) mod waves;
-
 use labrun_lab::{localized, text};
 use std::future::Future;
 use std::path::Path;
 use std::time::Instant;
 
-use crate::backends::{containers, local};
+use crate::backends::{certificates, containers, local};
 use crate::compose_copy::ProjectCopy;
-use crate::edit::{self, Edit, Existing};
+use crate::edit::{self, Edit};
+use crate::nodes::waves;
+use crate::placement::{self, choose};
 use crate::readiness::cluster::{ready_limit, until_ready};
+use crate::readiness::completeness::all_run;
 use crate::readiness::diagnosis::until_diagnosed;
-use crate::{DeployError, Deployment, Lock, NodeStatus, Options, Phase, Progress, Unready, disk, state};
-use labrun_lab::Loaded;
+use crate::request::{Existing, RUN_COMMAND, Request};
+use crate::{DeployError, Deployment, Lock, Options, Phase, Progress, Unready, disk, state};
 use labrun_operation::file_error::FileAct;
-use placement::choose;
-
-/// The [`Request::command`] that deploys a lab for one run of its checks.
-pub const RUN_COMMAND: &str = "labrun run";
-
-/// What to deploy.
-pub struct Request<'a> {
-    /// The lab.
-    pub loaded: &'a Loaded,
-    /// The output folder. It is created if it does not exist.
-    pub output: &'a Path,
-    /// The deployment's name [default: the lab's name].
-    pub name: Option<&'a str>,
-    /// The options.
-    pub options: Options,
-    /// What to do if the deployment exists.
-    pub existing: Existing,
-    /// Whether to remove a new deployment if it does not become ready.
-    pub clean_on_failure: bool,
-    /// The command, to show to others that find the deployment locked.
-    pub command: &'a str,
-}
 
 /// A started deployment with its lock.
 pub struct Deployed {
@@ -276,20 +253,6 @@ async fn start_all(deployment: &Deployment, progress: &dyn Progress) -> Result<(
     }
     progress.routine_stage(&localized!("ожидание готовности кластера", "waiting until the cluster is ready"));
     until_ready(deployment, ready_limit(deployment), progress).await
-}
-
-/// Whether all nodes are running.
-pub async fn all_run(deployment: &Deployment) -> Result<bool, DeployError> {
-    let backend = deployment.backend();
-    for node in &deployment.nodes {
-        match backend.status(&node.name).await {
-            Ok(NodeStatus::Running { .. }) => {}
-            Ok(_) => return Ok(false),
-            Err(DeployError::Engine(error)) if error.is_missing() => return Ok(false),
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(true)
 }
 
 fn interrupted(deployment: &Deployment, removed: bool) -> DeployError {

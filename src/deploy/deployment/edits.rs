@@ -1,8 +1,25 @@
-//! The steps of an edit. They say what to change, but not to which value, so the same step can revert itself.
+//! What a deployment remembers of the edits of its lab. Their steps say what to change, but not to which value, so the same
+//! step can revert itself.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use labrun_lab::{Text, text};
+use labrun_topology::NodePlan;
+
+/// What the state file keeps about edits.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct EditState {
+    /// During an edit, the steps that are not known to be done. The next `deploy` does them for the lab that it gets, which
+    /// completes or reverts the edit.
+    pub unfinished: Option<Vec<Step>>,
+    /// Removed nodes whose data is kept.
+    pub retired: Vec<NodePlan>,
+    /// By cluster, the only node that may lead until the edit has restarted it or its store.
+    #[serde(default)]
+    pub reserved_leaders: BTreeMap<String, String>,
+}
 
 /// One thing that `deploy` does to an existing deployment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

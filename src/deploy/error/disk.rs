@@ -121,6 +121,6 @@ impl Shortage {
 }
 
 /// Bytes in MiB, rounded down.
-pub(super) fn mib(bytes: u64) -> Text {
+pub(crate) fn mib(bytes: u64) -> Text {
     text!("{} МиБ", "{} MiB", bytes >> 20)
 }

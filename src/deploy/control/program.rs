@@ -12,9 +12,9 @@ use crate::DeployError;
 use labrun_lab::{Text, text};
 
 /// The variable that marks the processes of a program.
-pub(super) const MARK: &str = "LABRUN_PROGRAM";
+pub const MARK: &str = "LABRUN_PROGRAM";
 /// The exit code of a shell or a container engine for a program that does not exist.
-pub(super) const NOT_FOUND: i32 = 127;
+pub const NOT_FOUND: i32 = 127;
 /// The same for a file that cannot be executed.
 const NOT_EXECUTABLE: i32 = 126;
 /// The time for killing a program.

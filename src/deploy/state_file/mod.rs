@@ -1,6 +1,5 @@
 //! Reads and writes the state file. It is replaced atomically.
 
-use std::ffi::OsStr;
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -89,11 +88,6 @@ pub fn read(dir: &Path) -> Result<Option<(Deployment, Option<FolderId>)>, Deploy
     let WrittenIn { written_in } = serde_json::from_slice(&text).map_err(|error| bad(Text::of(&error)))?;
     deployment.register_stored();
     Ok(Some((deployment, written_in)))
-}
-
-/// The last component of a path as text.
-pub fn name_of(dir: &Path) -> String {
-    dir.file_name().map(OsStr::to_string_lossy).unwrap_or_default().into_owned()
 }
 
 #[cfg(test)]
