@@ -252,6 +252,7 @@ fn deployment(
         nodes: cluster.nodes.iter().map(planned).collect(),
         waves: vec![cluster.nodes.iter().map(|node| node.name.clone()).collect()],
         project: cluster.project,
+        has_builtin_proxy_files: false,
         images: Vec::new(),
         certificates: Default::default(),
         new_bin_dir: None,

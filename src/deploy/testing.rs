@@ -110,6 +110,7 @@ fn plan() -> Plan {
     Plan {
         compose: None,
         topology: None,
+        has_builtin_proxy_files: false,
         deployment: "ha-postgres".into(),
         lab: "ha-postgres".into(),
         scope: "my_cluster".into(),

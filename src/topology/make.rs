@@ -199,6 +199,7 @@ pub fn plan_keeping(loaded: &Loaded, options: &PlanOptions, existing: &[NodePlan
         nodes,
         waves: waves.into_iter().map(|wave| wave.into_iter().map(str::to_owned).collect()).collect(),
         project,
+        has_builtin_proxy_files: has_builtin_proxy_template(loaded),
         topology: serde_json::to_value(&lab.topology).ok(),
         images,
         certificates: lab.topology.certificates.clone().into_iter().collect(),
@@ -207,6 +208,12 @@ pub fn plan_keeping(loaded: &Loaded, options: &PlanOptions, existing: &[NodePlan
             PlanPlace::Docker => postgres::bin_dir(upgrade.to),
         }),
     })
+}
+
+fn has_builtin_proxy_template(loaded: &Loaded) -> bool {
+    const TEMPLATE: &str = "templates/config/haproxy.cfg.j2";
+    let used = loaded.library.file(TEMPLATE).ok().flatten();
+    used.is_some_and(|used| lab::library::builtin(TEMPLATE).is_some_and(|builtin| used.text == builtin))
 }
 
 fn numbers(nodes: &[NodePlan]) -> NodeNumbers {

@@ -36,6 +36,9 @@ pub struct Plan {
     /// The files of the compose project, with the lab's names and ports and with Patroni. They are shown in the report
     /// and can be used without labrun.
     pub project: Vec<ConfigFile>,
+    /// Whether labrun's own template has made HAProxy's files in `project`, so that they say what `topology` says.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_builtin_proxy_files: bool,
     /// The images that the docker backend builds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub images: Vec<ImagePlan>,

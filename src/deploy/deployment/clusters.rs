@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::stored_topology;
 use crate::{BackendKind, DeployError, DeployedNode, Deployment};
 use labrun_lab::clusters::{ALL, ROLES, split};
 use labrun_lab::kinds::postgres::effective::delayed_standbys;
@@ -134,7 +135,7 @@ impl Deployment {
         let proxy = self.proxy().filter(|_| scope == self.plan.scope);
         let proxy = proxy.and_then(|node| node.side).map(|side| (side, self.statistics_page()));
         let observer = Observer::new(self.dcs_reader_of(scope, QUESTION_LIMIT), nodes.collect(), proxy);
-        let topology = self.plan.topology.clone().and_then(|topology| serde_json::from_value(topology).ok());
+        let topology = stored_topology(&self.plan);
         let observer = observer.with_delayed(topology.as_ref().map(delayed_standbys).unwrap_or_default());
         if self.is_plain() { observer.of_plain(self.plain_nodes(scope), self.credentials().clone()) } else { observer }
     }

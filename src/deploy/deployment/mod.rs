@@ -35,7 +35,7 @@ pub use ssh::SshSettings;
 use crate::DeployError;
 use labrun_engine::Address;
 use labrun_lab::kinds::Layer;
-use labrun_lab::model::{DcsKind, FaultKind};
+use labrun_lab::model::{DcsKind, FaultKind, Topology};
 use labrun_lab::{Text, text};
 use labrun_observe::haproxy::Page;
 use labrun_topology::{Credentials, NodePlan, Plan, Service, Timing};
@@ -81,6 +81,11 @@ pub struct Deployment {
     /// What edits of its lab have left.
     #[serde(default)]
     pub edits: EditState,
+}
+
+/// The lab's topology as the plan has stored it.
+pub(crate) fn stored_topology(plan: &Plan) -> Option<Topology> {
+    Topology::deserialize(plan.topology.as_ref()?).ok()
 }
 
 /// The options of a deployment.
