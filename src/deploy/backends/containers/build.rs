@@ -12,7 +12,7 @@ use super::DockerError;
 use super::names::Labels;
 use crate::DeployError;
 use crate::trial::Steps;
-use labrun_engine::Engine;
+use labrun_engine::{Engine, EngineError};
 use labrun_lab::{Text, localized, text};
 
 pub use super::context::pack;
@@ -59,8 +59,12 @@ pub async fn run(
 
 /// Deployments share layers. When one is removed, Docker also removes layers that a running build took from the cache.
 fn has_lost_layer(error: &DeployError) -> bool {
-    let message = error.to_string();
-    ["unknown parent image ID", "No such image: sha256:"].iter().any(|words| message.contains(words))
+    let (DeployError::Docker(DockerError::Build { why: of_engine, .. })
+    | DeployError::Engine(EngineError::Refused { why: of_engine, .. })) = error
+    else {
+        return false;
+    };
+    ["unknown parent image ID", "No such image: sha256:"].iter().any(|words| of_engine.en().contains(words))
 }
 
 async fn attempt(

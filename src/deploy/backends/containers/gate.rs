@@ -11,6 +11,7 @@ use std::time::Duration;
 use bollard::models::{ContainerCreateBody, HostConfig, RestartPolicy, RestartPolicyNameEnum};
 use bollard::query_parameters::{CreateContainerOptionsBuilder, ListContainersOptionsBuilder};
 use labrun_engine::{Engine, visit};
+use labrun_lab::model::NetworkKind;
 use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::wait::{Answer, Unmet, until};
@@ -22,6 +23,7 @@ use super::portable::PortableProgram;
 use super::{DockerError, addresses, image, inherited, names};
 use crate::backends::local::neighbours;
 use crate::backends::local::programs::Search;
+use crate::deployment::stored_topology;
 use crate::{DeployError, DockerPlacement};
 
 /// The label of such a container, with its [`Reservation`].
@@ -58,9 +60,9 @@ pub async fn provide(engine: &Engine, placement: &DockerPlacement, plans: &[&Pla
 }
 
 fn is_meant_for_others(placement: &DockerPlacement, plans: &[&Plan]) -> bool {
-    let topology = plans.last().and_then(|plan| plan.topology.as_ref());
+    let topology = plans.last().copied().and_then(stored_topology);
     placement.publish_on.is_some_and(|address| !address.is_loopback())
-        || topology.is_some_and(|topology| topology["network"] == "shared")
+        || topology.is_some_and(|topology| topology.network == NetworkKind::Shared)
 }
 
 /// Other engines give a container no rights in the network of the user's machine. In the launcher's container, their bridges

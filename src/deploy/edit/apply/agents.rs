@@ -21,14 +21,30 @@ use crate::edit::settings::{agent_config, copy_key, dynamic, is_same_for_agents,
 const OPERATION_LIMIT: Duration = Duration::from_secs(120);
 
 impl Editor<'_> {
-    /// Sends a request to a node's agent, with the login that this node has now.
+    /// Sends a request to a node's agent, and returns the body of a successful answer.
     pub(super) async fn ask_agent(&self, node: &str, method: Method, path: &str, body: &Value) -> Result<Value, Text> {
+        let answer = self.answer_of_agent(node, &method, path, body).await?;
+        // This route describes the node with any status.
+        if answer.status < 300 || path == "/patroni" {
+            return Ok(answer.json().unwrap_or_default());
+        }
+        Err(refusal(&method, path, &answer))
+    }
+
+    /// Sends a request with the login that this node has now. The answer can have any status.
+    pub(super) async fn answer_of_agent(
+        &self,
+        node: &str,
+        method: &Method,
+        path: &str,
+        body: &Value,
+    ) -> Result<http::Answer, Text> {
         let side = self
             .now
             .node(node)
             .and_then(|node| node.side)
             .ok_or_else(|| text!("у него нет агента", "it has no agent"))?;
-        let answer = if method == Method::GET {
+        let answer = if *method == Method::GET {
             http::get(side, path, QUESTION_LIMIT).await
         } else {
             let config = self.now.planned(node).map(agent_config).unwrap_or_default();
@@ -36,11 +52,7 @@ impl Editor<'_> {
             let login = login["username"].as_str().zip(login["password"].as_str());
             http::send(method.clone(), side, path, login, body.to_string(), OPERATION_LIMIT).await
         };
-        match answer.map_err(Text::of)? {
-            // This route describes the node with any status.
-            answer if answer.status < 300 || path == "/patroni" => Ok(answer.json().unwrap_or_default()),
-            answer => Err(text!("{method} {path}: {} {}", answer.status, answer.body.trim())),
-        }
+        answer.map_err(Text::of)
     }
 
     pub(super) async fn agent_status(&self, node: &str) -> Value {
@@ -171,6 +183,10 @@ impl Editor<'_> {
         };
         self.wait(&first.name, look).await
     }
+}
+
+pub(super) fn refusal(method: &Method, path: &str, answer: &http::Answer) -> Text {
+    text!("{method} {path}: {} {}", answer.status, answer.body.trim())
 }
 
 pub(super) fn not_read() -> Text {

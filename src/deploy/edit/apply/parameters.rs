@@ -11,7 +11,7 @@ use labrun_operation::wait::Answer;
 use serde_json::{Value, json};
 
 use super::Editor;
-use super::agents::not_read;
+use super::agents::{not_read, refusal};
 use crate::edit::Step;
 use crate::edit::restart::check_disk;
 use crate::edit::settings::{PLAIN_SETTINGS, parameters};
@@ -118,9 +118,12 @@ impl Editor<'_> {
             return self.until_answers(node).await;
         }
         let restart = || async {
-            match self.ask_agent(node, Method::POST, "/restart", &json!({})).await {
-                Ok(_) => Answer::Done(()),
-                Err(why) if why.en().contains("in progress") => Answer::NotYet(why),
+            let (method, path) = (Method::POST, "/restart");
+            match self.answer_of_agent(node, &method, path, &json!({})).await {
+                Ok(answer) if answer.status < 300 => Answer::Done(()),
+                // Patroni's API has the same status for a busy node and for a restart that has failed.
+                Ok(answer) if answer.body.contains("in progress") => Answer::NotYet(refusal(&method, path, &answer)),
+                Ok(answer) => Answer::Never(refusal(&method, path, &answer)),
                 Err(why) => Answer::Never(why),
             }
         };

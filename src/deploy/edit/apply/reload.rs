@@ -81,14 +81,16 @@ impl Editor<'_> {
             }
             let Some(content) = access_rules::of(self.wanted, node) else { continue };
             self.progress.stage(&localized!("заменяется pg_hba.conf на {name}", "replacing pg_hba.conf on {name}"));
-            let (backend, layout) = (self.now.editable(), self.now.layout());
+            let backend = self.now.editable();
             backend
                 .write_files(node, &[ConfigFile { path: access_rules::FILE.to_owned(), content, secret: true }])
                 .await?;
-            let path = |key: &str| layout[name][key].as_str().unwrap_or_default();
-            let source = format!("{}/{}", path("dir"), access_rules::FILE);
-            let pg_ctl = std::path::Path::new(path("bin_dir")).join("pg_ctl").display().to_string();
-            let argv = ["sh", "-c", INSTALL_RULES, "sh", &source, path("data_dir"), &pg_ctl].map(str::to_owned);
+
+            let folders = self.now.folders_of(self.now.planned(name).unwrap_or(node));
+            let source = folders.path_of(access_rules::FILE).display().to_string();
+            let data_dir = folders.data_dir.unwrap_or_default().display().to_string();
+            let pg_ctl = folders.bin_dir.unwrap_or_default().join("pg_ctl").display().to_string();
+            let argv = ["sh", "-c", INSTALL_RULES, "sh", &source, &data_dir, &pg_ctl].map(str::to_owned);
             let output = backend.exec(name, &argv, LIMIT).await?;
             if output.code != Some(0) {
                 return Err(self.failure(name, Text::of(output.stderr.trim())).await);

@@ -86,18 +86,22 @@ fn of_plain_server(view: &ClusterView, node: &Node) -> Option<Text> {
 
 /// Why a standby has WAL that it does not apply, in its own words.
 pub async fn unapplied_wal(deployment: &Deployment, name: &str) -> Option<Diagnosis> {
-    const QUERY: &str = "SELECT CASE WHEN pg_is_wal_replay_paused() THEN '`pg_wal_replay_pause`' \
-        ELSE '`recovery_min_apply_delay` = ' || nullif(current_setting('recovery_min_apply_delay'), '0') END \
+    const QUERY: &str = "SELECT pg_is_wal_replay_paused(), nullif(current_setting('recovery_min_apply_delay'), '0') \
         WHERE pg_is_in_recovery() AND pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()";
     let node = deployment.node(name).filter(|node| matches!(node.service, Service::Postgres { .. }))?;
-    let why = sql::once(node.main, deployment.credentials(), QUESTION_LIMIT, QUERY).await.ok()?.rows.pop()?.pop()??;
+    let output = sql::once(node.main, deployment.credentials(), QUESTION_LIMIT, QUERY).await.ok()?;
+    let [is_paused, delay] = output.rows.last()?.as_slice() else { return None };
+
+    let (why, remedy) = if is_paused.as_deref() == Some("t") {
+        let remedy =
+            text!("выполните на нём `SELECT pg_wal_replay_resume()`", "run `SELECT pg_wal_replay_resume()` there");
+        ("`pg_wal_replay_pause`".to_owned(), remedy)
+    } else {
+        let setting = format!("`recovery_min_apply_delay` = {}", delay.as_deref()?);
+        (setting, text!("уберите эту настройку", "remove this setting"))
+    };
     let why = labrun_diagnosis::plain(&why);
     let summary =
         text!("{name} получает WAL, но не применяет его: {why}", "{name} receives WAL, but does not apply it: {why}");
-    let remedy = if why.contains("pause") {
-        text!("выполните на нём `SELECT pg_wal_replay_resume()`", "run `SELECT pg_wal_replay_resume()` there")
-    } else {
-        text!("уберите эту настройку", "remove this setting")
-    };
     Some(Diagnosis::of_settings(summary, &["recovery_min_apply_delay", "pg_wal_replay_pause"]).advising(remedy))
 }
