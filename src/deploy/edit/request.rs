@@ -13,8 +13,10 @@ use super::obstacle::remedies;
 use super::restart::Cause;
 use super::{Edit, EditError, Obstacle, Step, bullets};
 use crate::backends::local::programs::Search;
+use crate::deployment::stored_topology;
 use crate::placement::{lasting, replanned};
 use crate::readiness::completeness::command;
+use crate::state_file::older;
 use crate::{BackendKind, DeployError, Deployment, Existing, Phase, Placement, Programs, Request};
 
 /// What a deployment should become.
@@ -179,22 +181,13 @@ impl Deployment {
 
     /// The deployed topology, if it is known.
     fn topology(&self) -> Option<Topology> {
-        match &self.plan.topology {
-            Some(stored) => serde_json::from_value(stored.clone()).ok(),
-            None => {
-                let unchanged = labrun_lab::load(&self.lab_source).ok().filter(|lab| lab.sha256 == self.lab_sha256);
-                unchanged.map(|lab| lab.lab.file.topology)
-            }
-        }
+        stored_topology(&self.plan).or_else(|| older::topology(self))
     }
 
     /// The lab whose checks can run here, with a note for the run. Its own lab must still describe it. Another lab gets the
     /// deployed topology.
     pub fn lab_for_checks(&self, loaded: Loaded) -> Result<(Loaded, Option<Text>), DeployError> {
-        // An older version may have made other files from the same lab.
-        let is_unchanged =
-            self.plan.topology.is_none() && loaded.sha256 == self.lab_sha256 && self.edits.unfinished.is_none();
-        if self.kind() == BackendKind::Attached || is_unchanged {
+        if self.kind() == BackendKind::Attached || older::is_from_unchanged_lab(self, &loaded) {
             return Ok((loaded, None));
         }
         let mut edit = compare(&self.plan, &self.edits, &replanned(self, &loaded)?, false);

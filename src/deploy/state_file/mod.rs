@@ -1,5 +1,7 @@
 //! Reads and writes the state file. It is replaced atomically.
 
+pub mod older;
+
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -35,13 +37,6 @@ impl FolderId {
 struct Content<'a> {
     #[serde(flatten)]
     deployment: &'a Deployment,
-    written_in: Option<FolderId>,
-}
-
-/// The folder in which a state file was written. Older files do not contain it.
-#[derive(Deserialize)]
-struct WrittenIn {
-    #[serde(default)]
     written_in: Option<FolderId>,
 }
 
@@ -85,37 +80,7 @@ pub fn read(dir: &Path) -> Result<Option<(Deployment, Option<FolderId>)>, Deploy
             deployment.format
         )));
     }
-    let WrittenIn { written_in } = serde_json::from_slice(&text).map_err(|error| bad(Text::of(&error)))?;
+    let written_in = older::written_in(&text).map_err(|error| bad(Text::of(&error)))?;
     deployment.register_stored();
     Ok(Some((deployment, written_in)))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::Value;
-
-    use super::*;
-
-    /// Whether `new` has every value of `old`; it can have additional fields.
-    fn keeps(old: &Value, new: &Value) -> bool {
-        match (old, new) {
-            (Value::Object(old), Value::Object(new)) => {
-                old.iter().all(|(name, value)| new.get(name).is_some_and(|new| keeps(value, new)))
-            }
-            (Value::Array(old), Value::Array(new)) => {
-                old.len() == new.len() && old.iter().zip(new).all(|(old, new)| keeps(old, new))
-            }
-            _ => old == new,
-        }
-    }
-
-    #[test]
-    fn state_files_of_released_versions_are_read_and_written_with_the_same_fields() {
-        for text in [include_str!("released/local.json"), include_str!("released/attached.json")] {
-            let old: Value = serde_json::from_str(text).unwrap();
-            let deployment: Deployment = serde_json::from_str(text).unwrap();
-            let new = serde_json::to_value(&deployment).unwrap();
-            assert!(keeps(&old, &new), "{new:#}");
-        }
-    }
 }

@@ -10,6 +10,7 @@ use tokio::process::Command;
 
 use super::{dir_of, network, place_of, run_dir, service, supervisor, user};
 use crate::control::program::{MARK, NOT_FOUND};
+use crate::state_file::older;
 use crate::{DeployError, DeployedNode, Deployment, ExecOutput};
 use labrun_engine::Pipes;
 use labrun_lab::text;
@@ -147,7 +148,7 @@ fn environment(deployment: &Deployment, node: &DeployedNode) -> Result<Vec<(Stri
                 *path = format!("{}:{path}", bin.display());
             }
         }
-        env.extend(plan.and_then(|plan| service::backups(plan, dir_of(node).ok()?)));
+        env.extend(plan.and_then(|plan| older::backup_variable(plan, dir_of(node).ok()?)));
     }
     Ok(env)
 }

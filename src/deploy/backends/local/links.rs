@@ -18,7 +18,7 @@ use nix::sys::signal::Signal;
 use tokio::process::Command;
 
 use super::network::switch_dir;
-use super::programs::{Search, search_path};
+use super::programs::search_path;
 use super::{node, place_of, supervisor};
 use crate::{DeployError, Deployment, LinkFault, LocalPlacement, NetworkRule};
 use labrun_lab::{Text, text};
@@ -42,7 +42,6 @@ pub async fn set_network_rules(deployment: &Deployment, rules: &[NetworkRule]) -
         rules.iter().filter(|rule| rule.from == node.name).filter_map(|rule| address(&rule.to)).collect()
     };
     try_join_all(nodes.iter().map(|node| switch.cut_only(node, receivers(node)))).await?;
-    switch.remove_older_rules().await;
     for rule in rules {
         if let (LinkFault::Slow { ms, loss }, Some(from), Some(to)) =
             (rule.fault, address(&rule.from), address(&rule.to))
@@ -134,13 +133,6 @@ impl<'a> Switch<'a> {
         let removed = now.iter().filter(|to| !wanted.contains(to)).map(|to| format!("ip neigh del {to} dev {NIC}"));
         let commands = Vec::from_iter(added.chain(removed));
         try_join_all(commands.iter().map(|command| self.run(&place, command))).await.map(drop)
-    }
-
-    /// A deployment that still runs can have a fault of an older version, which used this table of nftables.
-    async fn remove_older_rules(&self) {
-        if Search::from_env().in_path("nft").is_some() {
-            let _ = self.run(&[self.pid.to_string()], "nft delete table bridge labrun").await;
-        }
     }
 
     /// A command that uses labrun-agent to run a program in a network with administrator rights.

@@ -11,7 +11,6 @@ use super::addresses::endpoints;
 use super::network;
 use crate::deployment::LOG_FILE;
 use crate::{DeployError, DeployedNode, LocalPlacement, Programs};
-use labrun_lab::kinds::postgres::backups::{CONFIG, VARIABLE};
 use labrun_lab::kinds::{Argument, TruncatedFiles};
 use labrun_lab::text;
 use labrun_topology::NodePlan;
@@ -86,13 +85,6 @@ pub fn environment(dir: &Path, programs: &Programs) -> IndexMap<String, String> 
         }
     }
     env
-}
-
-/// The variable that names the node's `pgbackrest.conf`, if it has one. State files of released versions have only
-/// the file.
-pub fn backups(node: &NodePlan, dir: &Path) -> Option<(String, String)> {
-    let config = node.files.iter().find(|file| file.path == CONFIG)?;
-    Some((VARIABLE.to_owned(), dir.join(&config.path).display().to_string()))
 }
 
 fn stubs(files: &TruncatedFiles) -> Stubs {
