@@ -7,6 +7,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::{fs, io};
 
+use walkdir::{DirEntry, WalkDir};
+
 use crate::word::digest;
 
 /// Where the first call has the folder of the scripts.
@@ -71,24 +73,26 @@ pub fn have_changed(sources: &Path, root: &Path) -> io::Result<bool> {
 /// The size and the time of each file. Docker's layers keep only whole seconds.
 fn stamps(sources: &Path) -> io::Result<BTreeMap<String, String>> {
     let mut stamps = BTreeMap::new();
-    let mut pending = INPUTS.map(str::to_owned).to_vec();
-    while let Some(name) = pending.pop() {
-        let metadata = match fs::symlink_metadata(sources.join(&name)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            other => other?,
-        };
-        if metadata.is_file() {
-            stamps.insert(name, format!("{}:{}", metadata.len(), metadata.mtime()));
-        } else if metadata.is_dir() {
-            for entry in fs::read_dir(sources.join(&name))? {
-                let entry = entry?.file_name().to_string_lossy().into_owned();
-                if !entry.starts_with('.') && !LEFT_OUT.contains(&entry.as_str()) {
-                    pending.push(format!("{name}/{entry}"));
-                }
+    for input in INPUTS {
+        let walk = WalkDir::new(sources.join(input)).follow_root_links(false);
+        for entry in walk.into_iter().filter_entry(is_compiled) {
+            // An input can be missing, and an editor can remove a file during the walk.
+            let path = entry.map(DirEntry::into_path).map_err(io::Error::from);
+            let (metadata, path) = match path.and_then(|path| Ok((path.symlink_metadata()?, path))) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                other => other?,
+            };
+            if metadata.is_file() {
+                let name = path.strip_prefix(sources).unwrap_or(&path).to_string_lossy().into_owned();
+                stamps.insert(name, format!("{}:{}", metadata.len(), metadata.mtime()));
             }
         }
     }
     Ok(stamps)
+}
+
+fn is_compiled(entry: &DirEntry) -> bool {
+    !entry.is_hidden() && !LEFT_OUT.iter().any(|name| entry.file_name() == *name)
 }
 
 /// The public address of the repository that `sources` was cloned from, for CI jobs that build labrun.

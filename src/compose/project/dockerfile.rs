@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 
 use crate::shell::{self, Command};
+use glob::Pattern;
 use indexmap::IndexMap;
 use serde::Serialize;
 
@@ -311,8 +312,8 @@ fn copies(arguments: &str, folder: &str, at: &FilePosition) -> Vec<Copy> {
         .collect()
 }
 
-/// Whether a source of `COPY` includes a file. It can be the file, a parent folder, or a pattern with `*` and `?`,
-/// which do not match `/` (like Go's `filepath.Match`, without character classes).
+/// Whether a source of `COPY` includes a file. It can be the file, a parent folder, or a pattern of Go's
+/// `filepath.Match`, whose wildcards do not match `/`.
 pub fn matches(source: &str, path: &str) -> bool {
     let source = source.trim_end_matches('/');
     if source == "." || source == path {
@@ -321,31 +322,37 @@ pub fn matches(source: &str, path: &str) -> bool {
     if path.strip_prefix(source).is_some_and(|rest| rest.starts_with('/')) {
         return true;
     }
-    wildcard(source.as_bytes(), path.as_bytes())
+    if !source.contains(['*', '?', '[', '\\']) || source.matches('/').count() != path.matches('/').count() {
+        return false;
+    }
+    // Name by name, because across a `/`, glob needs exponential time for a pattern with many `*`.
+    let mut names = source.split('/').zip(path.split('/'));
+    names.all(|(pattern, name)| glob_of(pattern).is_some_and(|pattern| pattern.matches(name)))
 }
 
-fn wildcard(pattern: &[u8], text: &[u8]) -> bool {
-    // The position of the last `*`, and how much of the text it has matched so far. Each byte of the text is tried at
-    // most once for each byte of the pattern.
-    let (mut p, mut t, mut star) = (0, 0, None);
-    while t < text.len() {
-        match pattern.get(p) {
-            Some(b'*') => {
-                star = Some((p, t));
-                p += 1;
+/// Go's pattern for one name, in the syntax of glob. That has no `\`, negates with `!`, and gives `**` its own meaning.
+fn glob_of(pattern: &str) -> Option<Pattern> {
+    let mut glob = String::new();
+    let mut is_in_class = false;
+    let mut signs = pattern.chars().peekable();
+    while let Some(sign) = signs.next() {
+        match sign {
+            // In a class, glob cannot take these two literally.
+            '\\' if is_in_class => glob.push(signs.next().filter(|sign| ![']', '-'].contains(sign))?),
+            '\\' => glob += &Pattern::escape(&signs.next()?.to_string()),
+            // No name contains a `/`. It keeps a `!` at the start of the class from negating it.
+            '[' if !is_in_class => {
+                glob += if signs.next_if_eq(&'^').is_some() { "[!/" } else { "[/" };
+                is_in_class = true;
             }
-            Some(b'?') if text[t] != b'/' => (p, t) = (p + 1, t + 1),
-            Some(byte) if *byte == text[t] => (p, t) = (p + 1, t + 1),
-            _ => match star {
-                Some((at, taken)) if text[taken] != b'/' => {
-                    star = Some((at, taken + 1));
-                    (p, t) = (at + 1, taken + 1);
-                }
-                _ => return false,
-            },
+            '*' if glob.ends_with('*') => {}
+            _ => {
+                glob.push(sign);
+                is_in_class &= sign != ']';
+            }
         }
     }
-    pattern[p..].iter().all(|byte| *byte == b'*')
+    Pattern::new(&glob).ok()
 }
 
 #[cfg(test)]
@@ -373,6 +380,23 @@ mod tests {
         assert!(matches("postgres?.yml", "postgres0.yml"));
         assert!(!matches("*.yml", "conf/b.yml"));
         assert!(!matches("postgres?.yml", "postgres10.yml"));
+    }
+
+    #[test]
+    fn patterns_have_the_syntax_of_docker() {
+        for (pattern, included, excluded) in [
+            ("pg[0-2].yml", "pg1.yml", "pg3.yml"),
+            ("pg[^0].yml", "pg1.yml", "pg0.yml"),
+            ("pg[!0].yml", "pg0.yml", "pg1.yml"),
+            ("a[[]0].yml", "a[0].yml", "a0.yml"),
+            (r"a\*.yml", "a*.yml", "ab.yml"),
+            ("a**.yml", "ab.yml", "a/b.yml"),
+            ("**/?.yml", "a/я.yml", "a/b/c.yml"),
+        ] {
+            assert!(matches(pattern, included) && !matches(pattern, excluded), "{pattern}");
+        }
+        assert!(!matches("pg[0", "pg0"));
+        assert!(!matches(&format!("{}b/c", "*a".repeat(30)), &format!("{}/c", "a".repeat(100))));
     }
 
     #[test]

@@ -3,7 +3,6 @@
 //! A container engine needs far longer to start a program than a shell does. `timeout` limits each program on the node
 //! itself, and the shell ends with its input, so nothing stays behind even if labrun is killed.
 
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -95,10 +94,16 @@ impl Shell {
     }
 }
 
+/// The text as one word for `sh`.
+pub fn quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
 async fn exchange(pipes: &mut Pipes, argv: &[String], limit: Duration) -> Reply {
     // The output can come from a student's server, which must not be able to predict its end.
-    let end = format!(" {:x}\n", RandomState::new().hash_one(0));
-    let words: Vec<String> = argv.iter().map(|word| format!("'{}'", word.replace('\'', r"'\''"))).collect();
+    let Ok(random) = getrandom::u64() else { return Reply::Lost };
+    let end = format!(" {random:x}\n");
+    let words: Vec<String> = argv.iter().map(|word| quoted(word)).collect();
     // For `timeout`, 0 means no limit.
     let (seconds, words) = (limit.as_secs_f64().max(0.001), words.join(" "));
     let line = format!("timeout -s KILL {seconds} {words} </dev/null 2>&1; printf ' %s{end}' $?\n");

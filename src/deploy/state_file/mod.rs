@@ -2,9 +2,8 @@
 
 pub mod older;
 
-use std::fs::{File, OpenOptions};
-use std::io::{ErrorKind, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::deployment::STATE_FORMAT;
 use crate::{DeployError, Deployment};
 use labrun_lab::{Text, text};
+use labrun_operation::atomic_file::{self, Access};
 use labrun_operation::file_error::FileAct;
 
 /// The state file's name in the deployment's folder.
@@ -48,18 +48,10 @@ pub fn write(deployment: &Deployment) -> Result<(), DeployError> {
 /// Writes the state file to `dir`, to which the deployment's folder was moved.
 pub fn write_in(dir: &Path, deployment: &Deployment) -> Result<(), DeployError> {
     let path = dir.join(STATE_FILE);
-    let fresh = dir.join(format!(".{STATE_FILE}.new"));
     let content = Content { deployment: &deployment.for_disk(), written_in: FolderId::of(dir) };
     let text = serde_json::to_vec_pretty(&content)
         .map_err(|error| DeployError::process(text!("записать файл состояния", "write the state file"), error))?;
-    let written = (|| {
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
-        file.write_all(&text)?;
-        file.sync_all()?;
-        std::fs::rename(&fresh, &path)?;
-        File::open(dir)?.sync_all()
-    })();
-    written.map_err(DeployError::io(FileAct::Write, path))
+    atomic_file::replace(&path, &text, Access::Mode(0o600)).map_err(DeployError::io(FileAct::Write, path))
 }
 
 /// Reads the state file in `dir`, if there is one, with the folder in which it was written. The deployment can be in

@@ -50,8 +50,9 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
+    use crate::backends::containers::client::Quiet;
+    use crate::destroy;
     use crate::state::{self, STATE_FILE};
-    use crate::{Progress, destroy};
 
     /// The state files that released commits have written.
     const RELEASED: [&str; 4] = [
@@ -60,13 +61,6 @@ mod tests {
         include_str!("released/2552d10.json"),
         include_str!("released/c01c0462.json"),
     ];
-
-    struct Quiet;
-
-    impl Progress for Quiet {
-        fn stage(&self, _: &str) {}
-        fn waiting(&self, _: &str) {}
-    }
 
     /// Whether `new` has every value of `old`; it can have additional fields.
     fn keeps(old: &Value, new: &Value) -> bool {

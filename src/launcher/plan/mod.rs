@@ -157,7 +157,7 @@ impl Machine {
             is_rootless: read("/proc/self/uid_map").split_whitespace().nth(1).is_some_and(|root| root != "0"),
             is_virtual: kernel.contains("linuxkit") || kernel.contains("microsoft"),
             image_id: crate::sources::image_id(Path::new("/")),
-            random: std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0),
+            random: getrandom::u64().unwrap_or_default(),
         }
     }
 }

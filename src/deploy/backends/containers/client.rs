@@ -42,7 +42,7 @@ pub struct Client {
     pub neighbours: BTreeSet<String>,
 }
 
-pub(super) struct Quiet;
+pub(crate) struct Quiet;
 
 impl Progress for Quiet {
     fn stage(&self, _: &str) {}

@@ -1,10 +1,11 @@
 //! Reads and replaces a configuration file in a node's folder. The node can write to this folder, so links are not followed.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::io::{self, Read};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
+use labrun_operation::atomic_file::{self, Access};
 use nix::fcntl::OFlag;
 
 /// The largest file that is read, in bytes.
@@ -27,13 +28,8 @@ pub fn read(path: &Path) -> io::Result<String> {
 
 /// The new file has the same owner. If it cannot be written, the old one remains.
 pub fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let (old, new) = (path.symlink_metadata()?, path.with_extension("new"));
-    // A labrun that was killed may have left it.
-    let _ = std::fs::remove_file(&new);
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
-    fchown(&file, Some(old.uid()), Some(old.gid()))?;
-    file.write_all(text.as_bytes())?;
-    std::fs::rename(new, path)
+    let old = path.symlink_metadata()?;
+    atomic_file::replace(path, text.as_bytes(), Access::PrivateTo { uid: old.uid(), gid: old.gid() })
 }
 
 #[cfg(test)]
@@ -45,9 +41,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (other, config) = (dir.path().join("other"), dir.path().join("a.yml"));
         std::fs::write(&other, "other").unwrap();
-        for link in [&config, &config.with_extension("new")] {
-            std::os::unix::fs::symlink(&other, link).unwrap();
-        }
+        std::os::unix::fs::symlink(&other, &config).unwrap();
         assert!(read(&config).is_err());
         replace(&config, "new").unwrap();
         assert_eq!([&config, &other].map(|path| read(path).unwrap()), ["new", "other"]);

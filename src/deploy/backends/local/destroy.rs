@@ -18,6 +18,7 @@ use crate::deployment::layout::CERTIFICATES;
 use crate::paths::name_of;
 use crate::state_file::STATE_FILE;
 use crate::{DeployError, Deployment, LocalPlacement, Placement, Progress};
+use labrun_operation::atomic_file::UNFINISHED_PREFIX;
 use labrun_operation::file_error::FileAct;
 use labrun_operation::launched::VOLUME;
 use labrun_operation::wait::{Answer, until};
@@ -34,6 +35,7 @@ const OWN: [&str; 8] = [
     "faults.jsonl",
     "step.sock",
     "step.log",
+    // The unfinished state file of an older version.
     ".deployment.json.new",
     STATE_FILE,
 ];
@@ -72,7 +74,14 @@ impl Remains {
         self.run_dirs.len() > 1
             || self.run_dirs.iter().map(nodes).any(|nodes| nodes.exists() || !pids_in(&nodes).is_empty())
             || OWN.iter().any(|name| self.dir.join(name).exists())
+            || !unfinished_files(&self.dir).is_empty()
     }
+}
+
+/// What a labrun has left that was killed while it wrote the state file. These files have the passwords, too.
+fn unfinished_files(dir: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path()).filter(|path| name_of(path).starts_with(UNFINISHED_PREFIX)).collect()
 }
 
 /// Removes the deployment, checks that nothing is left, and returns a list of what was removed.
@@ -105,6 +114,9 @@ pub async fn take_down(remains: &Remains, progress: &dyn Progress) -> Result<Vec
         }
     }
     prove(remains)?;
+    for file in unfinished_files(&remains.dir) {
+        remove(&file, &mut removed)?;
+    }
     for name in OWN {
         remove(&remains.dir.join(name), &mut removed)?;
     }
@@ -205,4 +217,22 @@ fn prove(remains: &Remains) -> Result<(), DeployError> {
         return Ok(());
     }
     Err(DeployError::Left { deployment: remains.name.clone(), left: Text::join(&left, "; ") })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::backends::containers::client::Quiet;
+
+    #[tokio::test]
+    async fn an_unfinished_state_file_is_removed() {
+        let dir = tempfile::tempdir().unwrap();
+        let unfinished = dir.path().join(format!("{UNFINISHED_PREFIX}a1b2c3"));
+        std::fs::write(&unfinished, "{").unwrap();
+
+        let remains = Remains::in_folder(dir.path());
+        assert!(remains.exist());
+        take_down(&remains, &Quiet).await.unwrap();
+        assert!(!unfinished.exists());
+    }
 }

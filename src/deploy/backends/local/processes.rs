@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use labrun_supervise::{Status, pids_in, read_private};
+use labrun_supervise::{Status, parent, pids_in, read_private};
 use nix::sys::signal::Signal;
 
 use super::supervisor;
@@ -42,19 +42,12 @@ pub fn is_postgres(pid: i32) -> bool {
 
 /// PostgreSQL's main process: the one whose parent does not belong to PostgreSQL.
 pub fn is_postmaster(pid: i32) -> bool {
-    let parent = stat(pid).and_then(|fields| fields.get(1)?.parse().ok());
-    is_postgres(pid) && !parent.is_some_and(is_postgres)
+    is_postgres(pid) && !parent(pid).is_some_and(is_postgres)
 }
 
 /// Whether it is stopped by a signal or a debugger.
 fn is_stopped(pid: i32) -> bool {
-    stat(pid).is_some_and(|fields| fields.first().is_some_and(|state| state == "T" || state == "t"))
-}
-
-/// The fields after the name in proc(5)'s `stat`: the state, the parent, … The name can contain spaces and parentheses.
-fn stat(pid: i32) -> Option<Vec<String>> {
-    let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    Some(text.rsplit(')').next()?.split_ascii_whitespace().map(str::to_owned).collect())
+    matches!(supervisor::state_of(pid), Some('T' | 't'))
 }
 
 #[cfg(test)]

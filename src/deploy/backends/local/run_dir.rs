@@ -15,7 +15,7 @@
 //! ```
 
 use std::fs::{DirBuilder, Permissions};
-use std::io::{ErrorKind, Read};
+use std::io::ErrorKind;
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -67,7 +67,10 @@ pub fn choose(dir: &Path, user: Option<&User>) -> Result<PathBuf, DeployError> {
             bases().join(" nor ")
         ),
     })?;
-    Ok(base.join(format!("{PREFIX}{name}-{:016x}", unforeseen()?)))
+    let random = getrandom::u64().map_err(|error| {
+        DeployError::process(text!("выбрать имя папки узлов", "choose a name for the nodes' folder"), error)
+    })?;
+    Ok(base.join(format!("{PREFIX}{name}-{random:016x}")))
 }
 
 /// False if a folder inside cannot be closed to other users. Other errors are left to those who write there.
@@ -182,13 +185,6 @@ fn make_dir(dir: &Path, mode: u32) -> Result<(), DeployError> {
 fn owner_of_new_files() -> u32 {
     // With an invalid number, the call only returns the current one.
     setfsuid(Uid::from_raw(u32::MAX)).as_raw()
-}
-
-fn unforeseen() -> Result<u64, DeployError> {
-    let mut bytes = [0; 8];
-    let mut source = std::fs::File::open("/dev/urandom").map_err(DeployError::io(FileAct::Open, "/dev/urandom"))?;
-    source.read_exact(&mut bytes).map_err(DeployError::io(FileAct::Read, "/dev/urandom"))?;
-    Ok(u64::from_ne_bytes(bytes))
 }
 
 /// The folder `nodes/` of a run folder.

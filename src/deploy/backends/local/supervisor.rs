@@ -203,9 +203,13 @@ pub fn thaw(dir: &Path) -> Result<(), DeployError> {
 
 /// Whether a process is stopped (`T`) or a zombie, so that it does not run.
 fn is_stopped(pid: i32) -> bool {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    let state = stat.rsplit(')').next().unwrap_or_default().trim_start().chars().next();
-    matches!(state, None | Some('T' | 't' | 'Z' | 'X'))
+    matches!(state_of(pid), None | Some('T' | 't' | 'Z' | 'X'))
+}
+
+/// The state in proc(5)'s `stat`. It follows the name, which can contain spaces and parentheses.
+pub fn state_of(pid: i32) -> Option<char> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    stat.rsplit(')').next()?.trim_start().chars().next()
 }
 
 /// Signals a process; no error if it no longer exists.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use crate::control::shell::quoted;
 use crate::{NodeStatus, Processes};
 
 const LIBRARY: &str = include_str!("node.sh");
@@ -44,10 +45,6 @@ pub fn script(call: &'static str, values: &Values) -> String {
 
 fn listed(items: impl IntoIterator<Item: ToString>) -> String {
     quoted(&items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(" "))
-}
-
-fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 /// The lines of `KEY=VALUE` that a script printed.
