@@ -93,6 +93,6 @@ mod tests {
 
     #[test]
     fn a_russian_user_gets_a_short_russian_word() {
-        assert_eq!(within(Lang::Ru, || decode(b"a: \xe4\xe0")).text, "a: да");
+        assert_eq!(within(Lang::Ru, || decode(b"a: \xed\xe5\xf2")).text, "a: нет");
     }
 }

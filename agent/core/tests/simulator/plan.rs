@@ -145,7 +145,7 @@ impl Plan {
     /// Adds a remote primary. Synchronous mode may be configured, but has no effect.
     pub fn make_standby_cluster(&mut self) {
         let remote = World::address(self.nodes);
-        self.set("standby_cluster", json!({"host": remote.host, "port": remote.port}));
+        self.set("standby_cluster", json!({"host": remote.host, "port": remote.port.to_string()}));
         // A standby leader that has diverged is repaired only with pg_rewind.
         self.dynamic["postgresql"]["use_pg_rewind"] = json!(true);
         (self.nodes, self.is_standby_cluster, self.synchronous, self.can_be_source) =
