@@ -1,7 +1,6 @@
 //! The small workload that a button starts, so that an outage is also visible without a verification. Its clients are those
 //! of the checks.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -9,16 +8,14 @@ use std::time::Duration;
 use labrun_deploy::Backend;
 use labrun_lab::model::{Span, Text, WorkloadStart};
 use labrun_record::history::Line;
-use labrun_verify::faults::Faults;
-use labrun_verify::scope::Scope;
-use labrun_verify::steps::sessions::KeptSessions;
-use labrun_verify::steps::{StepEnv, Trouble};
+use labrun_verify::attempt::StepEnv;
 use labrun_verify::watch::Pace;
 use labrun_verify::workload::Workloads;
 use labrun_verify::workload::journal::HistoryLog;
 use labrun_verify::world::World;
 use labrun_verify::world::live::Live;
-use labrun_verify::{Canceller, Recorder, cancellation};
+use labrun_verify::{Canceller, Recorder, Trouble, cancellation};
+use serde_json::json;
 
 use crate::story::writes::Writes;
 
@@ -88,21 +85,8 @@ impl Writer {
             readers: 0,
             keys: None,
         };
-        let (scope, log_marks, faults) = (Scope::default(), BTreeMap::new(), Faults::new(&deployment.dir, NAME));
-        let sessions = KeptSessions::default();
-        let env = StepEnv {
-            world: &world,
-            recorder,
-            workloads: &workloads,
-            faults: &faults,
-            scope_name: NAME,
-            scope: &scope,
-            log_marks: &log_marks,
-            sessions: &sessions,
-            library: None,
-            samples: None,
-            topology: None,
-        };
+        let env =
+            StepEnv { world: &world, recorder, scope_name: NAME, context: json!({}), library: None, topology: None };
         match workloads.start(&start, &env).await {
             Ok(_) => Ok(Writer { workloads, history, _interrupted: interrupted }),
             Err(trouble) => Err(Trouble::into_text(trouble)),

@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
+use labrun_lab::locale;
 use labrun_lab::model::{Budget, Deadline};
-use labrun_record::texts::exact_seconds;
+use labrun_record::texts::{self, exact_seconds};
 use labrun_topology::Timing;
 
 /// HAProxy's `timeout check` if the topology does not set it.
@@ -99,6 +100,11 @@ impl Term {
             (None, _) => format!("{count} × {name} {}", exact_seconds(*ms)),
         }
     }
+}
+
+/// A time in the current language.
+pub(crate) fn shown(time: Duration) -> String {
+    texts::time(millis(time), locale::lang())
 }
 
 pub(crate) fn millis(time: Duration) -> u64 {

@@ -4,31 +4,25 @@
 //! The runner publishes everything as `Event`s. The terminal, the run store and the report consume them
 //! independently.
 
+pub mod attempt;
 pub mod cancel;
-mod capabilities;
-pub mod chaos;
 mod conditions;
 pub mod control;
 pub mod deadlines;
-pub(crate) mod entry;
+mod entry;
 pub mod experiments;
+pub mod fault_journal;
 pub mod faults;
-pub mod homework;
 mod outages;
-mod public_project;
-mod public_topology;
 pub mod recorder;
-mod reserve;
 pub mod roles;
 pub mod runner;
 pub mod scope;
 pub mod stepping;
 pub mod steps;
 pub mod store;
-mod store_log;
-pub mod summary;
 pub mod terminal;
-mod transcripts;
+mod trouble;
 pub mod watch;
 pub mod workload;
 pub mod world;
@@ -38,4 +32,5 @@ pub use entry::{Options, Verified, VerifyError, check, empty_run, verify};
 pub use recorder::{Consumer, Observation, Recorder};
 pub use runner::Blocked;
 pub use store::JsonLines;
-pub use terminal::Terminal;
+pub use terminal::{Terminal, summary};
+pub use trouble::Trouble;

@@ -7,7 +7,6 @@ pub mod act;
 mod forced_stop;
 mod futile;
 pub mod heal;
-pub mod journal;
 pub mod rules;
 mod settings;
 mod shown;
@@ -21,10 +20,12 @@ use jiff::Timestamp;
 
 use self::act::Failed;
 use self::journal::{Entry, FaultSpec, Journal, State};
-use super::steps::target::Target;
-use super::steps::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet};
+use super::Trouble;
+use super::attempt::target::Target;
+use super::attempt::{ActionResult, Attempt, Caveat, Reply, StepEnv, Unmet};
 use super::workload::Workloads;
 use super::world::World;
+pub use crate::fault_journal as journal;
 use labrun_deploy::NodeStatus;
 use labrun_lab::expr;
 use labrun_lab::model::{FaultKind, FaultStep, Text};
@@ -81,8 +82,9 @@ impl Faults {
         Faults { journal, run, injected: Mutex::new(Vec::new()), marked: Mutex::new(Vec::new()) }
     }
 
-    /// Injects the fault of a step and verifies that it has taken effect.
-    pub async fn inject(&self, step: &FaultStep, env: &StepEnv<'_>) -> Attempt {
+    /// Injects the fault of a step and verifies that it has taken effect. The running `workloads` mark it in their
+    /// histories.
+    pub async fn inject(&self, step: &FaultStep, workloads: &Workloads, env: &StepEnv<'_>) -> Attempt {
         let (spec, target) = resolve_targets(step, env).await?;
         let words = spec.words();
         if let Some(why) = env.world.lacks(step.kind) {
@@ -112,6 +114,9 @@ impl Faults {
                 "the fault was not injected, because it could not be recorded in the journal: {error}"
             ))
         })?;
+        if fault.spec().kind.hits() {
+            workloads.mark_fault(fault.at_us, &fault.target.node);
+        }
         let done = if step.is_down_and_up() {
             act::down_and_up(&others, env.world).await
         } else {
@@ -185,10 +190,6 @@ impl Faults {
         let fault =
             Injected { target, at_us: env.recorder.now_us(), step: env.scope_name.to_owned(), entry, undone: false };
         injected.push(fault.clone());
-        drop(injected);
-        if fault.spec().kind.hits() {
-            env.workloads.mark_fault(fault.at_us, &fault.target.node);
-        }
         Ok(fault)
     }
 
@@ -305,10 +306,9 @@ impl Faults {
 
 /// Resolves the targets of a step; also returns the first one with its current state.
 async fn resolve_targets(step: &FaultStep, env: &StepEnv<'_>) -> Result<(FaultSpec, Target), Trouble> {
-    let context = env.context();
-    let on = targets::resolve(&expr::render(&step.on, &context)?, step.kind, env.world).await?;
+    let on = targets::resolve(&expr::render(&step.on, &env.context)?, step.kind, env.world).await?;
     let to = match &step.to {
-        Some(to) => targets::resolve(&expr::render(to, &context)?, step.kind, env.world).await?,
+        Some(to) => targets::resolve(&expr::render(to, &env.context)?, step.kind, env.world).await?,
         None => Vec::new(),
     };
     let names = |targets: &[Target]| targets.iter().map(|target| target.node.clone()).collect::<Vec<_>>();

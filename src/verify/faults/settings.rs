@@ -8,7 +8,8 @@ use serde_json::{Map, Value};
 
 use super::Faults;
 use super::journal::FaultSpec;
-use crate::steps::{StepEnv, Trouble, target};
+use crate::Trouble;
+use crate::attempt::{StepEnv, target};
 use crate::world::World;
 
 impl Faults {

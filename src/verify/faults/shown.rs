@@ -5,7 +5,7 @@ use serde_json::json;
 use super::Injected;
 use super::journal::FaultSpec;
 use crate::Observation;
-use crate::steps::target::Target;
+use crate::attempt::target::Target;
 use labrun_lab::model::{FaultKind, Lang, Text};
 use labrun_lab::results::FaultResult;
 use labrun_record::Source;

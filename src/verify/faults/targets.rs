@@ -1,7 +1,7 @@
 //! The nodes that the targets of a fault mean now.
 
-use crate::steps::Trouble;
-use crate::steps::target::{self, Target};
+use crate::Trouble;
+use crate::attempt::target::{self, Target};
 use crate::world::World;
 use labrun_lab::model::{FaultKind, FaultStep};
 use labrun_lab::places::{self, GroupKind};

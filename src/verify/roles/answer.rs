@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use regex::Regex;
 
-use crate::steps::Trouble;
-use crate::steps::limit::shown;
+use crate::Trouble;
+use crate::deadlines::shown;
 use labrun_deploy::Reply;
 use labrun_lab::model::RoleGroup;
 use labrun_lab::{Text, text};

@@ -13,10 +13,9 @@ use serde_json::json;
 use tokio::time::Instant;
 
 pub use self::answer::Answer;
-use crate::Recorder;
 use crate::deadlines::millis;
-use crate::faults::journal::Journal;
-use crate::steps::Trouble;
+use crate::fault_journal::Journal;
+use crate::{Recorder, Trouble};
 use labrun_deploy::{Backend, Deployment, NodeStatus, Reply, Shell, accepts_connections};
 use labrun_lab::localized;
 use labrun_lab::model::{RoleGroup, output_pattern};

@@ -10,12 +10,13 @@ use serde_json::Value;
 use super::explain::Explainer;
 use super::params::checks_read;
 use super::side_notes;
+use super::unread_settings;
 use super::{ActiveRun, collect};
+use crate::attempt::target;
 use crate::control::{AfterFailure, BeforeStep, StepPosition};
-use crate::entry::unread;
 use crate::scope::Scope;
 use crate::steps::sessions::KeptSessions;
-use crate::steps::{sql, target};
+use crate::steps::sql;
 use crate::{Cancel, Recorder};
 use labrun_deploy::{LogPart, proxy_mistake};
 use labrun_diagnosis::Diagnosis;
@@ -275,7 +276,7 @@ impl CheckRun<'_> {
                 let has_remedy = diagnosis.is_some_and(|found| found.remedy.is_some());
                 if has_remedy { reason } else { texts::explained(reason, &mistake.remedy) }
             }
-            None => match unread(&self.run.lab.get().lab.file).first() {
+            None => match unread_settings(&self.run.lab.get().lab.file).first() {
                 Some(unread) => {
                     let caveat = text!("возможно, с этим не связано", "possibly unrelated");
                     texts::and(reason, "; ", &texts::and(caveat, ": ", unread))

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::ActiveRun;
 use crate::Cancel;
+use crate::attempt::limit::Limit;
 use crate::scope::Scope;
 use crate::steps;
-use crate::steps::StepEnv;
-use crate::steps::limit::Limit;
+use crate::steps::CheckEnv;
 use crate::steps::sessions::KeptSessions;
 use labrun_deploy::{BackendKind, Concern, DeployedNode, locate};
 use labrun_diagnosis::{Diagnosis, Origin, SourceFile, Sources, plain};
@@ -60,7 +60,7 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
     let scope = Scope::default();
     for (id, action) in questions {
         let scope_name = format!("{name}/collect/{id}");
-        let env = StepEnv {
+        let env = CheckEnv {
             world: run.world,
             recorder: &run.recorder,
             workloads: &run.workloads,
@@ -69,6 +69,7 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
             scope: &scope,
             log_marks: &BTreeMap::new(),
             sessions: &KeptSessions::default(),
+            file_runs: &run.file_runs,
             library: None,
             samples: None,
             topology: None,

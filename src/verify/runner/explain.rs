@@ -5,12 +5,12 @@ use serde_json::{Value, json};
 
 use super::check::CheckRun;
 use super::step::deadline;
+use crate::attempt::target;
 use crate::control::Explain;
+use crate::control::{Explained, ExplainedTarget, Limit};
 use crate::deadlines::{allowed, millis};
 use crate::scope::Scope;
-use crate::stepping::{Explained, ExplainedTarget, Limit};
 use crate::steps;
-use crate::steps::target;
 use crate::world::World;
 use labrun_lab::expr;
 use labrun_lab::model::{Step, named_steps};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::ActiveRun;
-use crate::capabilities;
+use super::params::known_values;
 use crate::outages::{self, Sources};
 use crate::world::World;
 use labrun_lab::pooler::CONSOLE;
@@ -41,7 +41,7 @@ pub(super) fn complete(active_run: &ActiveRun<'_>, run: &mut Run) {
 pub(super) fn written_secrets(lab: &Lab) -> Vec<String> {
     let mut secrets = Vec::new();
     for check in lab.parts.iter().flat_map(|part| &part.checks) {
-        let context = capabilities::context(lab, check);
+        let context = known_values(lab, check);
         let fill = |text: &str| expr::render(text, &context).unwrap_or_else(|_| text.to_owned());
         let steps = check.check.steps.iter().chain(&check.check.finally);
         secrets.extend(steps.flat_map(|step| step.action.secrets(&fill)));

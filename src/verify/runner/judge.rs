@@ -4,9 +4,10 @@ use indexmap::IndexMap;
 use serde_json::Value;
 
 use super::outcome::answer_of;
+use crate::Trouble;
+use crate::attempt::{ActionResult, Attempt, Reply};
 use crate::conditions::{self, Assertion, Clause, UnmetCondition, first_unmet};
 use crate::scope::Scope;
-use crate::steps::{ActionResult, Attempt, Reply, Trouble};
 use labrun_lab::expr;
 use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep};
 use labrun_lab::results::Response;
@@ -222,7 +223,7 @@ mod tests {
 
     use super::*;
     use crate::Observation;
-    use crate::steps::truncated;
+    use crate::conditions::truncated;
     use labrun_record::Source;
 
     fn step(more: Value) -> Step {

@@ -36,6 +36,7 @@ mod temporal_tests;
 #[cfg(test)]
 mod tests;
 mod time;
+mod transcripts;
 #[cfg(test)]
 mod truth_tests;
 #[cfg(test)]
@@ -43,20 +44,24 @@ mod types_tests;
 mod undo;
 mod unobserved;
 mod unread;
+mod unread_settings;
 
 pub use self::blocked::Blocked;
 pub use self::explain::first;
 pub use self::finish::versions;
+pub(crate) use self::params::known_values;
+pub(crate) use self::unread_settings::unread_settings;
 
 use std::sync::Arc;
 
 use self::check::{CheckEnd, run_check, stopped, unrun};
 use super::Cancel;
+use super::attempt::{Attempt, target};
 use super::control::{CurrentLab, StepControl};
 use super::experiments::Experiments;
 use super::faults::{Faults, heal};
 use super::recorder::Recorder;
-use super::steps::{Attempt, StepEnv, target};
+use super::steps::sql::FileRuns;
 use super::watch::{Pace, Samples};
 use super::workload::Workloads;
 use super::world::World;
@@ -83,6 +88,8 @@ pub struct ActiveRun<'a> {
     pub workloads: Workloads,
     /// The faults.
     pub faults: Faults,
+    /// What the student's SQL files have done.
+    pub(crate) file_runs: FileRuns,
     /// Whether to stop.
     pub cancel: Cancel,
     /// The watcher's sampling rate and its observations.
@@ -228,7 +235,7 @@ impl ActiveRun<'_> {
     /// Puts the results of the completed checks in their places; all others have not been reached.
     fn update_parts(&self, only: Option<usize>, done: &[CheckResult], run: &mut Run) {
         let loaded = self.lab.get();
-        run.lab = crate::public_topology::lab(&loaded.lab.file, &self.world.deployment().plan);
+        run.lab = crate::store::public_topology::lab(&loaded.lab.file, &self.world.deployment().plan);
         run.lab_sha256.clone_from(&loaded.sha256);
         let mut done = done.iter();
         let mut parts: Vec<PartResult> = Vec::new();
@@ -280,22 +287,8 @@ impl ActiveRun<'_> {
 
     /// Stops a workload outside its own step, and records its results.
     async fn end_workload(&self, name: &str, scope_name: &str) {
-        let (scope, log_marks, sessions) = Default::default();
-        let env = StepEnv {
-            world: self.world,
-            recorder: &self.recorder,
-            workloads: &self.workloads,
-            faults: &self.faults,
-            scope_name,
-            scope: &scope,
-            log_marks: &log_marks,
-            sessions: &sessions,
-            library: None,
-            samples: None,
-            topology: None,
-        };
         let began_ms = self.recorder.now_ms();
-        let judged: Attempt = match self.workloads.stop(name, &env).await {
+        let judged: Attempt = match self.workloads.stop(name, self.world).await {
             Ok(seen) => Ok(seen),
             Err(_) => self.workloads.stop_unread(name).await,
         };

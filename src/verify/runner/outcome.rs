@@ -4,8 +4,9 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use super::judge::Ruling;
+use crate::Trouble;
+use crate::attempt::{ActionResult, Attempt, Reply};
 use crate::scope::Scope;
-use crate::steps::{ActionResult, Attempt, Reply, Trouble};
 use labrun_lab::Lab;
 use labrun_lab::expr::{self, Answer};
 use labrun_lab::model::{Step, StepAction};

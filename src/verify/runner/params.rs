@@ -1,9 +1,14 @@
-//! What the parameters of a check need from earlier checks.
+//! What the parameters of a check are before the run, and what they need from earlier checks.
 
 use indexmap::IndexMap;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use labrun_lab::expr;
+use labrun_lab::{Check, Lab, expr};
+
+/// The values that are known before the first step.
+pub(crate) fn known_values(lab: &Lab, check: &Check) -> Value {
+    json!({"vars": lab.file.vars, "params": check.known_params()})
+}
 
 /// The checks whose captured values the parameters use: `checks.ID.NAME`.
 pub(super) fn checks_read(params: &IndexMap<String, Value>) -> Vec<String> {

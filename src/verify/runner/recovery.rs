@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::ActiveRun;
+use crate::attempt::target;
 use crate::deadlines::allowed;
-use crate::steps::target;
 use labrun_lab::model::{Budget, Deadline};
 use labrun_observe::ClusterView;
 use labrun_record::Run;

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::steps::evidence::{has_word, mentions};
-use crate::steps::{ActionResult, Unmet};
+use crate::attempt::{ActionResult, Unmet};
+use crate::conditions::words::{has_word, mentions};
 use labrun_lab::expr;
 use labrun_lab::model::Step;
 use labrun_lab::text;

@@ -6,18 +6,19 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::check::CheckRun;
-use super::collect;
 use super::judge::{Ruling, judged_workload, rule, violated};
 use super::outcome::{Timing, names_of_times, outcome};
 use super::repeat::{self, Repetitions};
 use super::review::Flaw;
 use super::time::{Observations, Stability};
+use super::{collect, transcripts};
+use crate::attempt::limit::{Limit, TRY_LIMIT, no_answer};
+use crate::attempt::{ActionResult, Attempt, Caveat};
 use crate::conditions::with_remedy;
 use crate::deadlines::{Allowed, allowed, millis};
-use crate::steps;
-use crate::steps::limit::{Limit, TRY_LIMIT, no_answer};
-use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
-use crate::{Cancel, Observation, cancellation, transcripts};
+use crate::steps::{self, CheckEnv};
+use crate::world::homework::is_task;
+use crate::{Cancel, Observation, Trouble, cancellation};
 use labrun_deploy::{Awaited, Placement};
 use labrun_lab::expr;
 use labrun_lab::model::{Budget, CheckLevel, Deadline, FaultKind, Lang, Span, Step, StepAction, Text, WorkloadStep};
@@ -355,14 +356,12 @@ impl CheckRun<'_> {
     }
 
     pub(super) async fn attempt(&self, step: &Step, name: &str, time: Duration, stop: &Cancel) -> Try {
-        if let Some(homework) = self.run.world.homework()
-            && !crate::homework::is_task(step)
-        {
-            homework.forget_runs();
+        if !is_task(step) {
+            self.run.file_runs.forget();
         }
 
         let loaded = self.run.lab.get();
-        let env = StepEnv {
+        let env = CheckEnv {
             world: self.run.world,
             recorder: &self.run.recorder,
             workloads: &self.run.workloads,
@@ -371,6 +370,7 @@ impl CheckRun<'_> {
             scope: &self.scope,
             log_marks: &self.log_marks,
             sessions: &self.sessions,
+            file_runs: &self.run.file_runs,
             samples: self.run.watch.as_ref().map(|(_, samples)| samples),
             library: Some(loaded.report_library()),
             topology: Some(&loaded.lab.file.topology),

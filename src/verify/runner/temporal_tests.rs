@@ -5,7 +5,7 @@ use std::sync::{Arc, mpsc};
 use serde_json::{Value, json};
 
 use super::tests::{reference, texts, verify, verify_with_events};
-use crate::entry::unread;
+use super::unread_settings;
 use crate::world::simulated::{Quirk, Simulated};
 use crate::{Cancel, Consumer};
 use labrun_lab::model::{Lang, Step};
@@ -108,7 +108,7 @@ async fn keys_that_patroni_does_not_read_are_noted_and_explain_a_failure() {
     let stray = json!({"synchronous_mode": true});
     loaded.lab.file.topology.defaults.postgres.patroni.insert("dcs".to_owned(), stray);
     let note = "Patroni does not read `dcs` at the top level, so it has no effect";
-    assert_eq!(unread(&loaded.lab.file).iter().map(|text| text.get(Lang::En)).collect::<Vec<_>>(), [note]);
+    assert_eq!(unread_settings(&loaded.lab.file).iter().map(|text| text.get(Lang::En)).collect::<Vec<_>>(), [note]);
     let world = Simulated::new(&loaded, folder.path(), &[Quirk::StandbyDown]);
     let failed = verify(&world, &loaded, Some("setup"), Cancel::never()).await;
     assert!(

@@ -5,8 +5,8 @@
 
 use serde_json::{Value, json};
 
-use crate::steps::evidence::{conditions, has_word, mentions};
-use crate::steps::{ActionResult, Caveat};
+use crate::attempt::{ActionResult, Caveat};
+use crate::conditions::words::{conditions, has_word, mentions};
 use labrun_lab::model::{HttpMethod, Step, StepAction, Text, WorkloadStep};
 use labrun_lab::results::{
     ChaosResult, ClusterResult, DcsResult, ExecResult, HaproxyResult, LogsResult, Response, SqlFileResult, SqlResult,

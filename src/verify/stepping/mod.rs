@@ -8,15 +8,12 @@
 //! shows the next labrun what to undo.
 
 pub mod edit;
-mod explained;
 pub mod listing;
 pub mod protocol;
 pub mod serve;
 mod session;
 mod shared;
 pub mod show;
-
-pub use explained::{Explained, ExplainedTarget, Limit};
 
 use labrun_lab::model::{Lang, Text};
 use labrun_lab::text;

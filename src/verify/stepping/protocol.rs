@@ -15,8 +15,8 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{UnixListener, UnixStream};
 
-use super::explained::Explained;
 use super::listing::ListedPart;
+use crate::control::Explained;
 use labrun_lab::model::{Lang, Text};
 use labrun_operation::launched;
 use labrun_record::{Stamped, Verdict};

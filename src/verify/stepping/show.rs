@@ -1,6 +1,6 @@
 //! Describes a step in the user's language before it runs: its action, its target, the expected results and its time limit.
 
-use super::explained::{Explained, ExplainedTarget, Limit};
+use crate::control::{Explained, ExplainedTarget, Limit};
 use labrun_lab::model::Lang;
 use labrun_record::texts::{exact_seconds, with_local_times};
 

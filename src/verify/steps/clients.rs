@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::standby_writes::StandbyWatch;
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use crate::Observation;
 use crate::world::World;
 use labrun_lab::model::ClientsStep;
@@ -25,7 +25,7 @@ const RETURN_LIMIT: Duration = Duration::from_secs(10);
 const SHORTEST_WATCH: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-pub(super) async fn run(step: &ClientsStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &ClientsStep, env: &CheckEnv<'_>) -> Attempt {
     let before = Option::<Vec<Sessions>>::deserialize(expr::eval_all(&step.before, &env.context())?).map_err(|_| {
         Trouble::NoValue(text!(
             "в `before` нужен результат `sessions` более раннего шага `clients`",

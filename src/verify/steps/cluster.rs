@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, haproxy, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, haproxy, target};
 use crate::Observation;
 use crate::world::World;
 use labrun_lab::expr;
@@ -12,7 +12,7 @@ use labrun_observe::ClusterView;
 use labrun_observe::table;
 use labrun_record::Source;
 
-pub(super) async fn run(step: &ClusterStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &ClusterStep, env: &CheckEnv<'_>) -> Attempt {
     let view = target::view(of(step.of.as_deref(), env)?.as_deref(), env.world).await?;
     Ok(ActionResult {
         reply: Reply::Answer,
@@ -24,7 +24,7 @@ pub(super) async fn run(step: &ClusterStep, env: &StepEnv<'_>) -> Attempt {
 }
 
 /// The cluster that a step names; none for the first one.
-pub(super) fn of(written: Option<&str>, env: &StepEnv<'_>) -> Result<Option<String>, Trouble> {
+pub(super) fn of(written: Option<&str>, env: &CheckEnv<'_>) -> Result<Option<String>, Trouble> {
     let name = written.map(|name| expr::render(name, &env.context())).transpose()?;
     Ok(name.filter(|name| !name.is_empty()))
 }

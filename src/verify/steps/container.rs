@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::evidence::mentions;
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, target};
 use crate::Observation;
+use crate::conditions::words::mentions;
 use labrun_compose::project::as_written;
 use labrun_lab::model::{ContainerStep, Step};
 use labrun_lab::results::ContainerResult;
@@ -14,7 +14,7 @@ use labrun_record::Source;
 /// The user of the empty image that grading gives a service whose own image cannot be built.
 pub const NOT_BUILT: &str = "labrun-image-not-built";
 
-pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &CheckEnv<'_>) -> Attempt {
     let target = target::resolve(&expr::render(&step.on, &env.context())?, env.world).await?;
     let (node, plan) = (&target.node, &env.world.deployment().plan);
     let facts = env.world.container_facts(node).await.map_err(|error| Trouble::Infra(Text::of(&error)))?;

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::http::{admitted, url};
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, bounded, cluster, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, bounded, cluster, target};
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::DcsStep;
@@ -17,7 +17,7 @@ use labrun_record::Source;
 /// The longest text that a fact shows, in characters.
 const MAX_OUTPUT: usize = 20_000;
 
-pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &DcsStep, env: &CheckEnv<'_>) -> Attempt {
     let key = expr::render(&step.get, &env.context())?;
     let deployment = env.world.deployment();
     if deployment.dcs_reader_of(&deployment.plan.scope, QUESTION_LIMIT).is_over_rest() {
@@ -69,7 +69,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
 }
 
 /// The same for an attached cluster whose store is not known.
-async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
+async fn over_rest(step: &DcsStep, key: &str, env: &CheckEnv<'_>) -> Attempt {
     if step.delete || step.server.is_some() || !is_shown_by_rest(key) {
         return Err(Trouble::NoValue(text!(
             "для этого шага с ключом `{key}` нужен доступ к хранилищу, а его серверы не указаны",

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, target};
 use crate::Observation;
 use labrun_deploy::BackendKind;
 use labrun_lab::model::EditStep;
@@ -11,7 +11,7 @@ use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 use labrun_topology::edit;
 
-pub(super) async fn run(step: &EditStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &EditStep, env: &CheckEnv<'_>) -> Attempt {
     let (context, deployment) = (env.context(), env.world.deployment());
     let target = target::resolve(&expr::render(&step.on, &context)?, env.world).await?;
     let node = target.node;

@@ -4,34 +4,13 @@ use serde_json::Value;
 
 use super::bounded;
 use crate::Observation;
+use crate::conditions::words::{expressions, has_word, mentions};
 use labrun_lab::model::{MASK, Step, StepAction};
 use labrun_lab::results::TIMES;
 use labrun_lab::steps::is_secret_name;
 
 /// The longest value that is added, in characters.
 const MAX_VALUE: usize = 2_000;
-
-/// All conditions of a step.
-pub fn conditions(step: &Step) -> impl Iterator<Item = &str> {
-    let own = step.require.iter().chain(&step.expect).chain(&step.never).map(|condition| condition.as_str());
-    own.chain(step.action.conditions().into_iter().map(|(_, holds)| holds))
-}
-
-/// These, and the expressions of its captured values.
-pub fn expressions(step: &Step) -> Vec<&str> {
-    conditions(step).chain(step.capture.values().map(String::as_str)).collect()
-}
-
-/// Whether an expression of the step contains this name or number.
-pub fn mentions(step: &Step, name: &str) -> bool {
-    expressions(step).iter().any(|text| has_word(text, name))
-}
-
-/// The same for one expression. A field can also be named in a text, as in `map(attribute='lsn')`.
-pub fn has_word(expression: &str, name: &str) -> bool {
-    let is_separator = |c: char| !(c.is_alphanumeric() || c == '_' || (c == '-' && name.contains('-')));
-    expression.split(is_separator).any(|word| word == name)
-}
 
 /// The output of an action with these values of its `result`.
 pub(super) fn completed(output: String, step: &Step, result: &Value) -> String {

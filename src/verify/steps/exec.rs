@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use super::evidence::mentions;
-use super::limit::{Limit, shown};
-use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet, bounded, target};
+use super::limit::Limit;
+use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, Unmet, bounded, target};
 use crate::Observation;
+use crate::attempt::output::failure;
+use crate::conditions::words::mentions;
+use crate::deadlines::shown;
 use labrun_deploy::{ExecOutput, NodeStatus, ProgramEnd};
 use labrun_lab::model::{ExecStep, Step, Text};
 use labrun_lab::results::{ExecResult, Partial, Truncation};
@@ -22,7 +24,7 @@ pub(super) async fn run(
     step: &ExecStep,
     whole: &Step,
     asked: &BTreeSet<String>,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
     limit: &Limit,
 ) -> Attempt {
     let mut context = env.context();
@@ -92,16 +94,6 @@ pub(super) async fn run(
     })
 }
 
-/// How the program failed, with its last message.
-pub(crate) fn failure(ran: &ExecOutput) -> Option<Text> {
-    let last = ran.stderr.trim_end().lines().last().map(|line| format!(": {}", line.trim())).unwrap_or_default();
-    match ran.code {
-        Some(0) => None,
-        Some(code) => Some(text!("код завершения {code}{last}", "exit code {code}{last}")),
-        None => Some(text!("завершён сигналом{last}", "terminated by a signal{last}")),
-    }
-}
-
 /// The result, with a note if an output was truncated.
 fn result(node: &str, ran: ExecOutput, to: Option<String>) -> ExecResult {
     let mut partial = Partial::new();
@@ -125,7 +117,7 @@ fn omitted(ran: &ExecOutput) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::steps::truncated;
+    use crate::conditions::truncated;
 
     #[test]
     fn a_truncated_output_is_not_evaluated_as_complete() {

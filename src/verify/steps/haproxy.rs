@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{ActionResult, Attempt, Reply, StepEnv, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, target};
 use crate::Observation;
 use labrun_lab::Text;
 use labrun_lab::expr;
@@ -13,7 +13,7 @@ use labrun_observe::table;
 use labrun_observe::{ObserveError, ProxyView, ServerView};
 use labrun_record::Source;
 
-pub(super) async fn run(step: &HaproxyStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &HaproxyStep, env: &CheckEnv<'_>) -> Attempt {
     let selector = expr::render(&step.on, &env.context())?;
     let target = target::resolve(&selector, env.world).await?;
     let answer = env.world.statistics(&target.node).await;
@@ -27,7 +27,7 @@ pub(super) async fn run(step: &HaproxyStep, env: &StepEnv<'_>) -> Attempt {
     })
 }
 
-pub(crate) fn observation(node: &str, answer: Result<ProxyView, ObserveError>, env: &StepEnv<'_>) -> Observation {
+pub(crate) fn observation(node: &str, answer: Result<ProxyView, ObserveError>, env: &CheckEnv<'_>) -> Observation {
     let deployment = env.world.deployment();
     let path = deployment.statistics_page().csv();
     let url = super::http::url(node, &path, env);

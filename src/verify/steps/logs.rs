@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::json;
 
-use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, bounded, target};
+use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, bounded, target};
 use crate::Observation;
 use labrun_deploy::{LogPart, NodeLocation, NodeStatus};
 use labrun_lab::locale::english;
@@ -26,7 +26,7 @@ const MAX_LINE: usize = 1 << 20;
 /// The maximum part of a line that is stored, in characters.
 const KEPT_LINE: usize = 20_000;
 
-pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &LogsStep, env: &CheckEnv<'_>) -> Attempt {
     let context = env.context();
     let selector = expr::render(&step.on, &context)?;
     let target = target::resolve(&selector, env.world).await?;

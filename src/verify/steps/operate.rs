@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::http::{admitted, output, response_of, unmet, url};
 use super::target::{self, Target};
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, bounded};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, bounded};
 use crate::Observation;
 use crate::terminal::one_line;
 use labrun_lab::expr;
@@ -28,7 +28,7 @@ fn expects_rejection(wanted: Option<u16>, asked: &BTreeSet<String>, is_drill: bo
     wanted.map_or(!is_drill && asked.contains("status"), |status| matches!(status, 401 | 403))
 }
 
-pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: Duration) -> Attempt {
+pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &CheckEnv<'_>, limit: Duration) -> Attempt {
     let context = env.context();
     let target = target::resolve(&expr::render(&step.on, &context)?, env.world).await?;
     let to = match &step.to {

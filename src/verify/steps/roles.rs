@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use super::evidence::{expressions, mentions};
-use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, Unmet};
 use crate::Observation;
+use crate::conditions::words::{expressions, mentions};
 use crate::roles::{self, Answer};
 use labrun_lab::expr;
 use labrun_lab::locale::{self, Lang};
@@ -15,7 +15,7 @@ use labrun_lab::results::RolesResult;
 use labrun_lab::text;
 use labrun_record::Source;
 
-pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &Step, env: &CheckEnv<'_>) -> Attempt {
     let services = env.world.service_roles();
     let mut answers = services.look().await;
     // A step that names `down` asks for nodes on which the command fails.
@@ -52,7 +52,7 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
 }
 
 /// A line for each count of a workload that the step reads.
-fn counts(step: &Step, env: &StepEnv<'_>) -> String {
+fn counts(step: &Step, env: &CheckEnv<'_>) -> String {
     let names = expressions(step).into_iter().filter_map(|it| expr::check_expression(it).ok()).flatten();
     let (names, context) = (BTreeSet::from_iter(names.filter(|name| name.starts_with("workload."))), env.context());
     let line = |name: &String| Some(format!("\n({name}: {})", expr::plain_text(&expr::value(name, &context).ok()?)));

@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use serde_json::json;
 
-use super::{ActionResult, Attempt, Reply, StepEnv};
+use super::{ActionResult, Attempt, CheckEnv, Reply};
 use crate::Observation;
 use labrun_lab::model::SettingStep;
 use labrun_lab::results::{NodeSetting, SettingResult};
@@ -11,7 +11,7 @@ use labrun_lab::{Text, text};
 use labrun_observe::table;
 use labrun_record::Source;
 
-pub(super) async fn run(step: &SettingStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &SettingStep, env: &CheckEnv<'_>) -> Attempt {
     let view = env.world.cluster().await;
     let nodes = Vec::from_iter(view.members.iter().filter(|it| !it.never_leads).map(|it| it.node.as_str()));
     let answers = join_all(nodes.iter().map(|node| read(step, node, env))).await;
@@ -38,7 +38,7 @@ pub(super) async fn run(step: &SettingStep, env: &StepEnv<'_>) -> Attempt {
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
 }
 
-async fn read(step: &SettingStep, node: &str, env: &StepEnv<'_>) -> Result<String, Text> {
+async fn read(step: &SettingStep, node: &str, env: &CheckEnv<'_>) -> Result<String, Text> {
     let session = env.world.dial().open(node, super::limit::TRY_LIMIT / 2).await.map_err(Text::of)?;
     let output = session.run(&step.statement()).await.map_err(Text::of)?;
     Ok(output.rows.into_iter().flatten().flatten().next().unwrap_or_default())

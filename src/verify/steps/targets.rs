@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use crate::workload::Judged;
 use crate::{Observation, outages};
 use labrun_lab::design::Design;
@@ -13,7 +13,7 @@ use labrun_observe::table;
 use labrun_record::outage::targets::{lost_too_much, took_too_long};
 use labrun_record::{Source, texts};
 
-pub(super) async fn run(step: &TargetsStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &TargetsStep, env: &CheckEnv<'_>) -> Attempt {
     let targets = step.targets(&env.context())?;
     let name = &step.workload;
     let path = expr::render(&step.path, &env.context())?;
@@ -61,7 +61,7 @@ pub(super) fn missed(
     judged: &Judged,
     path: &str,
     design: Option<&Design>,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
 ) -> Vec<Text> {
     let mut lines = Vec::new();
 

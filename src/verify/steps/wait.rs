@@ -1,10 +1,10 @@
 //! Waits for conditions: every attempt queries the cluster and evaluates them.
 
-use super::{ActionResult, Attempt, Reply, StepEnv, Unmet, cluster, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Unmet, cluster, target};
 use crate::conditions::{Assertion, first_unmet};
 use labrun_lab::model::WaitStep;
 
-pub(super) async fn run(step: &WaitStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &WaitStep, env: &CheckEnv<'_>) -> Attempt {
     let view = target::view(cluster::of(step.of.as_deref(), env)?.as_deref(), env.world).await?;
     let observation = cluster::observation(&view, env.world).await;
     let context = env.scope.with_result(&env.workloads.counts(), &observation.value);

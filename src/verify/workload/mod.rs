@@ -31,11 +31,12 @@ use self::client::Schedule;
 use self::journal::HistoryLog;
 use self::record::Record;
 use self::requests::{Expected, Requests};
+use super::attempt::request::{Prepared, prepare};
+use super::attempt::{ActionResult, Attempt, Reply, StepEnv, Unmet, target};
 use super::recorder::Recorder;
-use super::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet, http, target};
 use super::watch::Pace;
 use super::world::World;
-use super::{Cancel, Canceller, Observation, cancellation};
+use super::{Cancel, Canceller, Observation, Trouble, cancellation};
 use labrun_lab::model::{HttpStep, WorkloadStart};
 use labrun_lab::results::{StartedRequests, StartedWorkload};
 use labrun_lab::{Text, text};
@@ -127,7 +128,7 @@ impl Workloads {
 
     /// Starts clients that send an HTTP request to the current node of its target.
     async fn start_requests(&self, start: &WorkloadStart, request: &HttpStep, env: &StepEnv<'_>) -> Attempt {
-        let http::Prepared { target, call, pattern, .. } = http::prepare(request, env).await?;
+        let Prepared { target, call, pattern, .. } = prepare(request, env).await?;
         let (every, give_up, paths) = (start.interval(), give_up(start), vec![WorkloadStart::HTTP_PATH.to_owned()]);
         let output = format!(
             "{} {}; clients: {}; one request every {} ms, time limit {} ms",
@@ -197,12 +198,12 @@ impl Workloads {
 
     /// Stops the clients, reads back the stored rows, and evaluates the history. If the rows cannot be read, the
     /// clients' history is still evaluated, because after a split brain there is often no leader to read from.
-    pub async fn stop(&self, name: &str, env: &StepEnv<'_>) -> Attempt {
+    pub async fn stop(&self, name: &str, world: &dyn World) -> Attempt {
         self.halt(name).await?;
         if self.lock().get(name).is_some_and(|workload| Kind::of(&workload.table, &workload.paths) == Kind::Http) {
             return self.judge(name, None);
         }
-        match self.read_back(name, env.world).await {
+        match self.read_back(name, world).await {
             Ok(stored) => self.judge(name, Some(&stored)),
             Err(Trouble::NotThere(words)) => {
                 let seen = self.judge(name, None)?;

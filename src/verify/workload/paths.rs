@@ -1,7 +1,7 @@
 //! Resolves the paths of a workload to the nodes that its clients use.
 
-use crate::steps::Trouble;
-use crate::steps::target::accepts_no_writes;
+use crate::Trouble;
+use crate::attempt::target::accepts_no_writes;
 use crate::world::entries;
 use labrun_deploy::Deployment;
 use labrun_lab::entry_points::{self, MAIN, split, takes_writes};

@@ -13,10 +13,10 @@ use super::paths::{WorkloadPath, resolve};
 use super::seeker::Seeker;
 use super::statement::{self, Addresses, Tag};
 use super::{TABLE_LIMIT, Workloads, give_up, shown};
-use crate::steps::target::writable;
-use crate::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
+use crate::attempt::target::writable;
+use crate::attempt::{ActionResult, Attempt, Reply, StepEnv, target};
 use crate::world::{Dial, World};
-use crate::{Cancel, Observation};
+use crate::{Cancel, Observation, Trouble};
 use labrun_lab::model::WorkloadStart;
 use labrun_lab::results::{StartedSql, StartedWorkload};
 use labrun_lab::{Text, expr, text};
@@ -57,7 +57,7 @@ impl Workloads {
         table_use: TableUse,
         env: &StepEnv<'_>,
     ) -> Attempt {
-        let table = expr::render(&start.table, &env.context())?;
+        let table = expr::render(&start.table, &env.context)?;
         if !statement::is_table_name(&table) {
             let words = "is not a valid table name (at most 53 lower-case letters, digits and `_`)";
             return Err(Trouble::NoValue(text!("`{table}` {words}")));

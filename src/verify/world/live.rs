@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use hyper::Method;
 use serde_json::Value;
 
+use super::homework::Homework;
 use super::{Dial, OwnConnections, Session, World, entries};
-use crate::homework::Homework;
 use crate::roles::ServiceRoles;
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{

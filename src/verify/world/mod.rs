@@ -3,6 +3,7 @@
 //! [`live::Live`] uses real servers; the tests of the runner and of the built-in checks use a simulated environment.
 
 pub mod entries;
+pub mod homework;
 pub mod live;
 #[cfg(test)]
 pub mod modelled;
@@ -98,7 +99,7 @@ pub trait World: Send + Sync {
     /// The current state of the cluster with this scope.
     async fn cluster_of(&self, scope: &str) -> ClusterView;
     /// What the steps that run a student's SQL files share.
-    fn homework(&self) -> Option<&crate::homework::Homework> {
+    fn homework(&self) -> Option<&homework::Homework> {
         None
     }
     /// The services whose roles the lab defines.

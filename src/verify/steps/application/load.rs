@@ -11,7 +11,7 @@ use tokio::time::MissedTickBehavior;
 use super::answer::{Answer, Refusal};
 use super::request::Request;
 use crate::Observation;
-use crate::steps::{StepEnv, Trouble};
+use crate::steps::{CheckEnv, Trouble};
 use labrun_lab::Text;
 use labrun_observe::table;
 use labrun_record::application::Rows;
@@ -28,7 +28,7 @@ pub(super) struct Load<'a> {
     /// Without one, nothing is sent.
     pub request: Option<&'a Request>,
     pub first_id: u64,
-    env: &'a StepEnv<'a>,
+    env: &'a CheckEnv<'a>,
     state: Mutex<State>,
 }
 
@@ -49,7 +49,7 @@ struct State {
 }
 
 impl<'a> Load<'a> {
-    pub fn new(request: Option<&'a Request>, first_id: u64, env: &'a StepEnv<'a>) -> Load<'a> {
+    pub fn new(request: Option<&'a Request>, first_id: u64, env: &'a CheckEnv<'a>) -> Load<'a> {
         Load { request, first_id, env, state: Mutex::new(State { next_id: first_id, ..State::default() }) }
     }
 

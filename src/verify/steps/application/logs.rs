@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
 use super::services_of;
-use crate::steps::{StepEnv, service_ends};
+use crate::steps::{CheckEnv, service_ends};
 use crate::world::World;
 use labrun_deploy::LogPart;
 use labrun_lab::results::application::{LogLine, ServiceLog};
@@ -31,7 +31,7 @@ impl LogMarks {
     }
 
     /// The services that have logged something since then.
-    pub async fn excerpts(&self, env: &StepEnv<'_>) -> Vec<ServiceLog> {
+    pub async fn excerpts(&self, env: &CheckEnv<'_>) -> Vec<ServiceLog> {
         let mut logs = Vec::new();
         for (node, mark) in &self.0 {
             let mut digest = Digest::default();

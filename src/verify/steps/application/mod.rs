@@ -31,7 +31,7 @@ use self::rules::Rules;
 use self::series::Series;
 use super::harness::{Harness, alongside, conclude};
 use super::service_ends::ServiceWatch;
-use super::{Attempt, StepEnv, Trouble};
+use super::{Attempt, CheckEnv, Trouble};
 use crate::world::World;
 use labrun_lab::model::{ApplicationFault, ApplicationOptions, ApplicationRequest, ApplicationStep};
 use labrun_lab::results::application::{ACTION, FindingKind};
@@ -39,7 +39,7 @@ use labrun_lab::{Text, text};
 use labrun_record::application::{self, Ending};
 use labrun_topology::Service;
 
-pub(super) async fn run(step: &ApplicationStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &ApplicationStep, env: &CheckEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
     let harness = Harness::new(env, "labrun_application").await?;
     let write = prepare(options.write.as_ref(), env).await?;
@@ -64,7 +64,7 @@ pub(super) async fn run(step: &ApplicationStep, env: &StepEnv<'_>) -> Attempt {
     Ok(conclude(ACTION, &result, &application::table(&result), &application::assess(&result)))
 }
 
-async fn prepare(written: Option<&ApplicationRequest>, env: &StepEnv<'_>) -> Result<Option<Request>, Trouble> {
+async fn prepare(written: Option<&ApplicationRequest>, env: &CheckEnv<'_>) -> Result<Option<Request>, Trouble> {
     match written {
         Some(written) => Request::prepare(written, env).await.map(Some),
         None => Ok(None),
@@ -79,7 +79,7 @@ fn services_of(world: &dyn World) -> Vec<String> {
 }
 
 /// The services that have ended since the last call. The new watch begins first, so that no end falls between the two.
-async fn take_endings(services: &mut ServiceWatch, env: &StepEnv<'_>) -> Vec<Ending> {
+async fn take_endings(services: &mut ServiceWatch, env: &CheckEnv<'_>) -> Vec<Ending> {
     let mut former = std::mem::replace(services, ServiceWatch::begin(env.world, env.faults).await);
     former.look(env.world, env.faults).await;
     former.endings(env.world).await
@@ -101,7 +101,7 @@ async fn choose_mode(fault: ApplicationFault, harness: &Harness<'_>) -> Result<b
             "чтобы задержать COMMIT, labrun на время включает `synchronous_mode`",
             "to hold a COMMIT, labrun turns `synchronous_mode` on for a while"
         ));
-        env.faults.change_setting("synchronous_mode", json!(true), env).await?;
+        env.faults.change_setting("synchronous_mode", json!(true), &env.for_action()).await?;
     }
     Ok(true)
 }

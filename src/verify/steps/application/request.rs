@@ -7,7 +7,9 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::answer::{Answer, Refusal, Success, with_details};
-use crate::steps::{StepEnv, Trouble, http, target};
+use crate::attempt::StepEnv;
+use crate::attempt::request::{Prepared, prepare};
+use crate::steps::{CheckEnv, Trouble, target};
 use crate::world::World;
 use labrun_deploy::{Backend, Reply, Shell};
 use labrun_lab::model::{ApplicationRequest, HttpStep};
@@ -41,14 +43,15 @@ enum Form {
 
 impl Request {
     /// From now on, the run hides the secrets of the request.
-    pub async fn prepare(written: &ApplicationRequest, env: &StepEnv<'_>) -> Result<Request, Trouble> {
+    pub async fn prepare(written: &ApplicationRequest, env: &CheckEnv<'_>) -> Result<Request, Trouble> {
         let mut context = env.context();
         context["id"] = 1.into();
         let node = target::resolve(&expr::render(written.on(), &context)?, env.world).await?.node;
 
         let form = match written {
             ApplicationRequest::Http { step, expect_location } => {
-                let http::Prepared { call, pattern, .. } = http::prepare_with(step, &context, env).await?;
+                let with_id = StepEnv { context: context.clone(), ..env.for_action() };
+                let Prepared { call, pattern, .. } = prepare(step, &with_id).await?;
                 Form::Http {
                     step: step.clone(),
                     first: Box::new(call),

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use serde_json::json;
 
 use crate::Observation;
-use crate::steps::{StepEnv, Trouble, target};
+use crate::steps::{CheckEnv, Trouble, target};
 use labrun_lab::model::ApplicationOptions;
 use labrun_lab::text;
 use labrun_observe::sql::Login;
@@ -19,7 +19,7 @@ const QUERY_LIMIT: Duration = Duration::from_secs(30);
 const GAP_BETWEEN_RUNS: u64 = 10_000;
 
 /// An id above all that are stored, so that the check can be repeated without deleting rows.
-pub(super) async fn first_free_id(options: &ApplicationOptions, env: &StepEnv<'_>) -> Result<u64, Trouble> {
+pub(super) async fn first_free_id(options: &ApplicationOptions, env: &CheckEnv<'_>) -> Result<u64, Trouble> {
     let Some(stored) = &options.stored else { return Ok(first_id_by_clock()) };
     let highest = ask(&format!("SELECT max(id) FROM ({}) AS ids", numbers(stored)), options, env).await?;
     Ok(highest.first().map_or(1, |highest| (highest + GAP_BETWEEN_RUNS).next_multiple_of(GAP_BETWEEN_RUNS) + 1))
@@ -35,7 +35,7 @@ fn first_id_by_clock() -> u64 {
 pub(super) async fn ids_in(
     range: Range<u64>,
     options: &ApplicationOptions,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
 ) -> Result<Option<Vec<u64>>, Trouble> {
     let Some(stored) = &options.stored else { return Ok(None) };
     let Range { start, end } = range;
@@ -73,7 +73,7 @@ pub(super) fn inner(query: &str) -> String {
     format!("{}\n", query.trim_end().trim_end_matches(';'))
 }
 
-async fn ask(query: &str, options: &ApplicationOptions, env: &StepEnv<'_>) -> Result<Vec<u64>, Trouble> {
+async fn ask(query: &str, options: &ApplicationOptions, env: &CheckEnv<'_>) -> Result<Vec<u64>, Trouble> {
     let ids = first_column("stored", query, options, env).await?;
     Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
@@ -83,7 +83,7 @@ pub(super) async fn first_column(
     name: &str,
     query: &str,
     options: &ApplicationOptions,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
 ) -> Result<Vec<String>, Trouble> {
     let leader = target::resolve("leader", env.world).await?.node;
     let login = Login { database: options.database.clone(), ..Login::default() };

@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use serde_json::json;
 
 use self::judge::{Design, Seen};
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, target};
 use crate::Observation;
 use crate::workload::identity::Identities;
 use crate::workload::statement;
@@ -23,7 +23,7 @@ use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{ServerView, table};
 use labrun_record::{Source, texts};
 
-pub(super) async fn run(env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(env: &CheckEnv<'_>) -> Attempt {
     let nothing = || Trouble::NoValue(text!("нет точек входа для проверки", "there is no entry point to test"));
     let (topology, deployment) = (env.topology.ok_or_else(nothing)?, env.world.deployment());
     let (routes, faults) = (Routes::new(topology), env.faults.in_effect());

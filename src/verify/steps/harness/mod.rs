@@ -20,7 +20,7 @@ use serde_json::json;
 
 pub(super) use self::own_clients::{OwnClients, OwnWrites};
 pub(super) use self::wait::alongside;
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use crate::Observation;
 use crate::deadlines::{allowed, millis};
 use crate::workload::{GIVE_UP, TableUse};
@@ -46,7 +46,7 @@ pub(super) enum Aim {
 
 /// The surroundings of all cases of a step.
 pub(super) struct Harness<'a> {
-    pub env: &'a StepEnv<'a>,
+    pub env: &'a CheckEnv<'a>,
     pub design: Design,
     pub timing: Timing,
     /// Where clients connect in order to write.
@@ -59,7 +59,7 @@ pub(super) struct Harness<'a> {
 }
 
 impl<'a> Harness<'a> {
-    pub async fn new(env: &'a StepEnv<'a>, table: &'static str) -> Result<Harness<'a>, Trouble> {
+    pub async fn new(env: &'a CheckEnv<'a>, table: &'static str) -> Result<Harness<'a>, Trouble> {
         let Some(design) = env.design().await else {
             return Err(Trouble::NoValue(text!("топология неизвестна", "the topology is unknown")));
         };
@@ -137,7 +137,7 @@ impl<'a> Harness<'a> {
     }
 
     pub async fn inject_step(&self, step: &FaultStep) -> Result<String, Trouble> {
-        let (fact, seen) = self.record(self.env.faults.inject(step, self.env)).await?;
+        let (fact, seen) = self.record(self.env.inject(step)).await?;
         seen.unmet.map_or(Ok(fact), |unmet| Err(Trouble::NotThere(unmet.text())))
     }
 }
@@ -156,7 +156,7 @@ pub(super) fn conclude(action: &str, result: &impl Serialize, table: &Table, ass
     ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None }
 }
 
-fn clients(design: &Design, env: &StepEnv<'_>) -> Clients {
+fn clients(design: &Design, env: &CheckEnv<'_>) -> Clients {
     // labrun cannot reach every port of an attached cluster.
     let deployment = env.world.deployment();
     let mut routes = design.routes.for_writes();

@@ -60,7 +60,7 @@ impl Harness<'_> {
         let outsiders = Outsiders { dial: outside.clone(), sessions };
         let table_use = self.table_use.lock().unwrap_or_else(PoisonError::into_inner).clone();
 
-        self.env.workloads.start_sql(&start, outsiders, table_use, self.env).await?;
+        self.env.workloads.start_sql(&start, outsiders, table_use, &self.env.for_action()).await?;
         Ok(OwnClients { harness: self, name, outside })
     }
 
@@ -106,7 +106,7 @@ impl OwnClients<'_> {
     /// Reads their rows, and stores the evaluated history as a fact.
     pub async fn compare(&self) -> Result<Comparison, Trouble> {
         let env = self.harness.env;
-        let (fact, seen) = self.harness.record(env.workloads.stop(&self.name, env)).await?;
+        let (fact, seen) = self.harness.record(env.workloads.stop(&self.name, env.world)).await?;
         Ok(Comparison { fact, judged: self.judged()?, unread: seen.unmet.map(|unmet| unmet.text()) })
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::super::limit::{Limit, TRY_LIMIT};
-use super::super::{StepEnv, Trouble};
+use super::super::{CheckEnv, Trouble};
 use super::Request;
 use super::connection::StepSession;
 use super::reading::Reading;
@@ -36,7 +36,7 @@ enum Stop {
 struct Execution<'a, 'limit, 'model> {
     step: &'a SqlStep,
     request: &'a Request,
-    env: &'a StepEnv<'a>,
+    env: &'a CheckEnv<'a>,
     limit: &'a Limit,
     /// All statements share the step's time.
     deadline: &'a mut GiveUp<'limit>,
@@ -62,7 +62,7 @@ pub(super) async fn run(
     request: &Request,
     mut results: Results,
     mut reading: Option<&mut Reading<'_>>,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
     limit: &Limit,
 ) -> Result<Result<Results, Failure>, Trouble> {
     let credentials = request.login.applied_to(env.world.deployment().credentials());

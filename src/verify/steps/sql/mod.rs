@@ -14,16 +14,16 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-pub(crate) use self::reading::FileRun;
+pub(crate) use self::reading::FileRuns;
 pub(super) use self::request::Request;
 use self::results::Results;
 use self::send::{Failure, send};
 use self::task::TaskStep;
 pub(crate) use self::waiting::abandon;
-use super::evidence::mentions;
 use super::limit::Limit;
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use crate::Observation;
+use crate::conditions::words::mentions;
 use labrun_homework::rows::typed_rows;
 use labrun_lab::locale::english;
 use labrun_lab::model::{SqlStep, Step, Text};
@@ -38,7 +38,7 @@ pub(super) async fn run(
     step: &SqlStep,
     whole: &Step,
     asked: &BTreeSet<String>,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
     limit: &Limit,
 ) -> Attempt {
     let shows_notices = mentions(whole, "notices");
@@ -95,7 +95,7 @@ impl Ending {
     }
 
     /// A login that was given to labrun says nothing about the cluster. That of a compose project or of a step does.
-    fn admitted(&self, request: &Request, env: &StepEnv<'_>) -> Result<(), Trouble> {
+    fn admitted(&self, request: &Request, env: &CheckEnv<'_>) -> Result<(), Trouble> {
         let is_given = env.world.deployment().has_given_logins() && request.login.user.is_none();
         match self.answer.as_ref().err().and_then(Failure::error) {
             Some(error) if is_given && error.is_about_access() => Err(Trouble::Infra(Text::of(error))),
@@ -211,7 +211,7 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::steps::truncated;
+    use crate::conditions::truncated;
     use labrun_lab::model::Lang;
     use labrun_observe::SqlError;
 

@@ -1,5 +1,7 @@
 //! Collects the queries of a file while it runs for a step with a model.
 
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use labrun_homework::answers::{Answers, Settings};
@@ -17,13 +19,36 @@ const INSUFFICIENT_PRIVILEGE: &str = "42501";
 const DISK_FULL: &str = "53100";
 
 /// What a file has done. Further tasks find their queries in it, without running the file again.
-pub(crate) struct FileRun {
+pub(super) struct FileRun {
     pub(super) results: Results,
     pub(super) answers: Answers,
     /// Why a part of the file has not run.
     pub(super) gap: Option<Text>,
     /// The time that each statement had.
     pub(super) statement_time: Duration,
+}
+
+/// The runs that further tasks can use, by the file and by all that says how it runs.
+#[derive(Default)]
+pub(crate) struct FileRuns(Mutex<HashMap<String, Arc<FileRun>>>);
+
+impl FileRuns {
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, Arc<FileRun>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn get(&self, key: &str) -> Option<Arc<FileRun>> {
+        self.lock().get(key).cloned()
+    }
+
+    pub(super) fn keep(&self, key: String, run: Arc<FileRun>) {
+        self.lock().insert(key, run);
+    }
+
+    /// For a step that can change the data, after which the files can have other rows.
+    pub(crate) fn forget(&self) {
+        self.lock().clear();
+    }
 }
 
 /// A file that is running.

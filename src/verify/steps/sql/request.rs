@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::super::target::{self, Target};
-use super::super::{StepEnv, Trouble, bounded};
+use super::super::{CheckEnv, Trouble, bounded};
 use crate::Observation;
 use labrun_homework::script::Script;
 use labrun_homework::unread;
@@ -30,7 +30,7 @@ pub(crate) struct Request {
     pub login: Login,
 }
 
-fn handed_in(path: &str, env: &StepEnv<'_>) -> Result<String, Trouble> {
+fn handed_in(path: &str, env: &CheckEnv<'_>) -> Result<String, Trouble> {
     match env.world.deployment().plan.project.iter().find(|file| file.path == path) {
         Some(file) if Script::new(&file.content).next().is_none() => {
             if unread::mentions_query(&file.content) {
@@ -48,7 +48,7 @@ fn handed_in(path: &str, env: &StepEnv<'_>) -> Result<String, Trouble> {
 
 impl Request {
     /// From now on, the run hides the step's password.
-    pub(super) async fn of(step: &SqlStep, env: &StepEnv<'_>) -> Result<Request, Trouble> {
+    pub(super) async fn of(step: &SqlStep, env: &CheckEnv<'_>) -> Result<Request, Trouble> {
         let context = env.context();
         let fill = |text: &Option<String>| text.as_ref().map(|text| expr::render(text, &context)).transpose();
         env.recorder.hide(step.secrets(&|text| expr::render(text, &context).unwrap_or_default()));

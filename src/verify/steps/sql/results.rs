@@ -342,7 +342,7 @@ fn described(statement: &Statement, answer: &Result<SqlOutput, Failure>, remarks
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::steps::truncated;
+    use crate::conditions::truncated;
     use labrun_observe::SqlError;
     use labrun_observe::sql::GivenUp;
 

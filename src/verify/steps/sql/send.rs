@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 
-use super::super::limit::{Limit, TRY_LIMIT, shown};
+use super::super::limit::{Limit, TRY_LIMIT};
 use super::super::running::Outcome;
-use super::super::{Caveat, Reply, StepEnv, Trouble, bounded};
+use super::super::{Caveat, CheckEnv, Reply, Trouble, bounded};
 use super::{Ending, Request};
+use crate::deadlines::shown;
 use crate::world::{Session, World};
 use labrun_homework::is_query;
 pub(super) use labrun_homework::rows::KEPT;
@@ -128,7 +129,7 @@ impl Failure {
 pub(super) async fn send(
     step: &SqlStep,
     request: &Request,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
     limit: &Limit,
 ) -> Result<Ending, Trouble> {
     let (node, statement) = (request.at.as_str(), request.statement.as_str());
@@ -161,7 +162,7 @@ pub(super) async fn send(
     Ok(Ending { answer: Ok(all), remarks })
 }
 
-pub(super) async fn open(request: &Request, env: &StepEnv<'_>, limit: &Limit) -> Result<Arc<dyn Session>, SqlError> {
+pub(super) async fn open(request: &Request, env: &CheckEnv<'_>, limit: &Limit) -> Result<Arc<dyn Session>, SqlError> {
     let (dial, limit, Request { at, login, .. }) = (env.world.dial(), limit.time.min(TRY_LIMIT), request);
     let mut opened = match &request.session {
         Some(name) => env.sessions.get((name, at), login, &*dial, limit).await,

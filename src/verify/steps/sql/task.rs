@@ -15,7 +15,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::super::limit::{Limit, TRY_LIMIT};
-use super::super::{ActionResult, StepEnv, Trouble};
+use super::super::{ActionResult, CheckEnv, Trouble};
 use super::connection::Superuser;
 use super::reading::{FileRun, Reading};
 use super::results::Results;
@@ -35,7 +35,7 @@ pub(super) struct TaskStep<'a> {
     /// The student's file.
     pub path: &'a str,
     pub shows_notices: bool,
-    pub env: &'a StepEnv<'a>,
+    pub env: &'a CheckEnv<'a>,
     pub limit: &'a Limit,
 }
 
@@ -138,7 +138,7 @@ impl TaskStep<'_> {
 
     /// The run of an earlier task, unless this task gives more time to a statement that had too little there.
     fn known_run(&self, statement_time: Duration) -> Option<Arc<FileRun>> {
-        let run = self.env.world.homework()?.known_run(&self.key()?)?;
+        let run = self.env.file_runs.get(&self.key()?)?;
         let was_hurried = run.statement_time * 2 < statement_time && run.answers.all.iter().any(|it| it.is_late);
         if was_hurried { None } else { Some(run) }
     }
@@ -164,10 +164,10 @@ impl TaskStep<'_> {
         let gap = gap.or_else(|| too_many_queries(answers.has_more));
         let run = Arc::new(FileRun { results, answers, gap, statement_time });
 
-        match (homework, self.key()) {
-            (Some(homework), Some(key)) if is_reusable => homework.keep_run(key, Arc::clone(&run)),
-            (Some(homework), _) if !is_reusable => homework.forget_runs(),
-            _ => {}
+        if !is_reusable {
+            self.env.file_runs.forget();
+        } else if let Some(key) = self.key() {
+            self.env.file_runs.keep(key, Arc::clone(&run));
         }
         Ok(Ok(run))
     }

@@ -1,6 +1,7 @@
 //! The result of a step with a model. It stores only what belongs to its task, so that a run grows with the number of
 //! tasks, and not with its square.
 
+use crate::conditions::words::expressions;
 use labrun_homework::answers::Answer;
 use labrun_homework::nearest::introduced;
 use labrun_homework::rows::{KEPT, LARGEST, with_first_rows, written};
@@ -13,7 +14,7 @@ use labrun_record::texts::and;
 use labrun_record::{Source, SqlStage};
 use serde_json::json;
 
-use super::super::{ActionResult, Reply, Trouble, Unmet, evidence};
+use super::super::{ActionResult, Reply, Trouble, Unmet};
 use super::reading::FileRun;
 use super::task::TaskStep;
 
@@ -126,7 +127,7 @@ impl TaskResult<'_> {
     /// Whether the lab can read the result, which then needs all its fields.
     fn is_read(&self) -> bool {
         let whole = self.step.whole;
-        !evidence::expressions(whole).is_empty() || whole.hint.is_some() || whole.proves.is_some()
+        !expressions(whole).is_empty() || whole.hint.is_some() || whole.proves.is_some()
     }
 
     fn keep_own_part(&self, result: &mut SqlFileResult) {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::super::limit::Limit;
 use super::super::running::{Outcome, Running, Sight, servers};
 use super::super::sessions::{KeptSessions, Waiting};
-use super::super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
+use super::super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use super::send::{Failure, KEPT, open};
 use super::{Ending, Request, notices, with_notices};
 use crate::Recorder;
@@ -21,7 +21,7 @@ use labrun_record::SqlStage;
 use labrun_record::texts::and;
 
 /// Sends the statement, and leaves it when the server says that it waits.
-pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
+pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &CheckEnv<'_>, limit: &Limit) -> Attempt {
     // `labrun step` can repeat a step whose statement waits, but whose conditions were not met.
     let (request, session, running) = match env.sessions.take(|waiting| waiting.step == env.scope_name) {
         Some(Waiting { request, session, running, .. }) => (request, session, running),
@@ -90,7 +90,7 @@ fn not_blocked(request: &Request, ending: &Ending, unmet: Unmet) -> ActionResult
 }
 
 /// Waits for the end of the statement in the step's session. Its target is not resolved again, because a role can have moved.
-pub(super) async fn finish(step: &SqlStep, env: &StepEnv<'_>, limit: &Limit) -> Result<(Request, Ending), Trouble> {
+pub(super) async fn finish(step: &SqlStep, env: &CheckEnv<'_>, limit: &Limit) -> Result<(Request, Ending), Trouble> {
     let found = env.sessions.take(|waiting| waiting.request.session == step.session && waiting.request.on == step.on);
     let Waiting { request, session, running, .. } = found.ok_or_else(|| {
         let name = step.session.as_deref().unwrap_or_default();

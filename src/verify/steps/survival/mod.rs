@@ -13,7 +13,7 @@ mod trial;
 use self::plan::{Plan, Planned};
 use self::trial::Trial;
 use super::harness::{ATTEMPTS, Aim, Harness, OwnWrites, conclude};
-use super::{Attempt, StepEnv, Trouble};
+use super::{Attempt, CheckEnv, Trouble};
 use crate::deadlines::millis;
 use labrun_lab::model::{FaultKind, SurvivalOptions, SurvivalStep};
 use labrun_lab::results::survival::{ACTION, Case, Outcome, Survival};
@@ -26,7 +26,7 @@ struct Tried {
     writes: OwnWrites,
 }
 
-pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
+pub(super) async fn run(step: &SurvivalStep, env: &CheckEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
     let harness = Harness::new(env, "labrun_survival").await?;
 

@@ -13,10 +13,11 @@ use self::client::Writers;
 use self::outcome::Patterns;
 use super::client::Schedule;
 use super::{TABLE_LIMIT, Workloads, give_up};
-use crate::steps::limit::no_answer;
-use crate::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, exec, target};
+use crate::attempt::limit::no_answer;
+use crate::attempt::output::failure;
+use crate::attempt::{ActionResult, Attempt, Reply, StepEnv, target};
 use crate::world::World;
-use crate::{Observation, watch};
+use crate::{Observation, Trouble, watch};
 use labrun_deploy::{Backend, ProgramEnd, Shell};
 use labrun_lab::expr::{self, ExprError};
 use labrun_lab::model::{WorkloadCommands, WorkloadStart};
@@ -54,7 +55,7 @@ impl Workloads {
         written: &WorkloadCommands,
         env: &StepEnv<'_>,
     ) -> Attempt {
-        let (world, deployment, context) = (env.world, env.world.deployment(), env.context());
+        let (world, deployment, context) = (env.world, env.world.deployment(), env.context.clone());
         let on = target::resolve(&expr::render(&written.on, &context)?, world).await?.node;
         let last_earlier_id = self.last_id_of_commands(world);
         let commands = Commands { written: written.clone(), on: on.clone(), context: context.clone(), last_earlier_id };
@@ -135,7 +136,7 @@ impl Commands {
             return Err(Trouble::NotThere(and(command, ": ", &no_answer())));
         };
         let program = argv.first().map_or("", String::as_str);
-        match (ran.start_error(), exec::failure(&ran)) {
+        match (ran.start_error(), failure(&ran)) {
             (Some(why), _) => Err(Trouble::NoValue(text!(
                 "не удалось запустить команду `{program}` на {on}: {why}",
                 "the command `{program}` could not be run on {on}: {why}"

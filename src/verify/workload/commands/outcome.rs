@@ -2,7 +2,7 @@
 
 use regex::Regex;
 
-use crate::steps::bounded;
+use crate::attempt::bounded;
 use labrun_deploy::Reply;
 use labrun_lab::model::{WorkloadCommands, output_pattern};
 use labrun_record::history::{Outcome, Server};

@@ -1,9 +1,12 @@
 //! Evaluates the conditions of a step, and says in plain words which one is not met.
 
+pub(crate) mod truncated;
+pub(crate) mod words;
+
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::steps::truncated;
+use self::words::has_word;
 use labrun_lab::expr::{self, Answer, ExprError, Purpose, Truth};
 use labrun_lab::locale::Lang;
 use labrun_lab::locale::{self};
@@ -133,7 +136,7 @@ fn counted(expression: &str, context: &Value) -> Option<Text> {
 fn written_lines(expression: &str, context: &Value) -> String {
     const MOST: usize = 4;
     let fields = context["result"]["written"].as_object().into_iter().flatten();
-    let read = fields.filter(|(name, _)| crate::steps::evidence::has_word(expression, name));
+    let read = fields.filter(|(name, _)| has_word(expression, name));
     let lines = read.flat_map(|(_, lines)| lines.as_array().into_iter().flatten().filter_map(Value::as_str));
     Vec::from_iter(indexmap::IndexSet::<_>::from_iter(lines).into_iter().take(MOST)).join("; ")
 }
@@ -141,7 +144,7 @@ fn written_lines(expression: &str, context: &Value) -> String {
 /// Adds the errors that a step has allowed in an SQL file, because one of them can be the cause.
 fn with_errors_of_file(reason: Text, expression: &str, context: &Value) -> Text {
     const MOST: usize = 5;
-    if crate::steps::evidence::has_word(expression, "errors") {
+    if has_word(expression, "errors") {
         return reason;
     }
     let file = SqlFileResult::deserialize(&context["result"]).unwrap_or_default();

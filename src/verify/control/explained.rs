@@ -26,8 +26,8 @@ pub struct Explained {
     /// Its action, as data.
     #[serde(rename = "deed")]
     pub action: Value,
-    /// What the action does. A session of an earlier version does not send it.
-    #[serde(default, serialize_with = "labrun_lab::bilingual")]
+    /// What the action does.
+    #[serde(serialize_with = "labrun_lab::bilingual")]
     pub summary: Text,
     /// The statement, request or command that it sends.
     #[serde(default)]

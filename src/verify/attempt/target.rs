@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::Trouble;
+use crate::Trouble;
 use crate::world::World;
 use labrun_lab::clusters::{self, STANDBY_LEADER};
 use labrun_lab::entry_points::{self, MAIN};

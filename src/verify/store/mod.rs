@@ -10,6 +10,10 @@
 //! runs/latest       a link to the folder of the newest run
 //! ```
 
+pub(crate) mod public_project;
+pub(crate) mod public_topology;
+mod reserve;
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -19,8 +23,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use self::reserve::{Backed, Reserve};
 use super::Consumer;
-use super::reserve::{Backed, Reserve};
 use super::workload::journal::HistoryLog;
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;

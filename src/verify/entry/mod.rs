@@ -1,5 +1,8 @@
 //! The entry point: verifies a lab on a deployment.
 
+mod capabilities;
+mod store_log;
+
 use labrun_lab::diagnostic::{Code, Diagnostic};
 use labrun_lab::localized;
 use std::path::PathBuf;
@@ -11,26 +14,25 @@ use jiff::Timestamp;
 use super::control::{CurrentLab, RunAll, StepControl};
 use super::faults::Faults;
 use super::faults::journal::{self, Journal};
-use super::homework::Homework;
-use super::runner::{ActiveRun, Blocked};
-use super::store::{RunStore, StoreError};
+use super::runner::{ActiveRun, Blocked, unread_settings};
+use super::store::{RunStore, StoreError, public_project, public_topology};
 use super::watch::Watcher;
 use super::workload::Workloads;
+use super::world::homework::Homework;
 use super::world::live::Live;
-use super::{Cancel, Consumer, Recorder, capabilities};
+use super::{Cancel, Consumer, Recorder};
 use labrun_attach as attach;
 use labrun_compose::project::facts;
 use labrun_deploy::{Backend, BackendKind, DeployError, Deployment, check_complete, disk};
 use labrun_homework::server::StudentCopy;
-use labrun_lab::model::{LabFile, Node, Text};
-use labrun_lab::patroni_keys::without_effect;
-use labrun_lab::{Loaded, answers, settings};
+use labrun_lab::model::Text;
+use labrun_lab::{Loaded, answers};
 use labrun_operation::file_error::FileAct;
 use labrun_record::assessment::Assessment;
 use labrun_record::drill::ClusterFacts;
 use labrun_record::run::{LabWarning, OwnTemplates, RUN_FORMAT};
 use labrun_record::start::ServiceList;
-use labrun_record::{NodeFacts, Run, Verdict, texts};
+use labrun_record::{NodeFacts, Run, Verdict};
 
 /// What to verify, and where to store the run.
 #[derive(Debug, Clone, Default)]
@@ -210,6 +212,7 @@ pub(crate) async fn verify_with(
         recorder: Arc::clone(&recorder),
         workloads: Workloads::new(Arc::clone(&recorder), history, watcher.pace.clone(), cancel.clone()),
         faults: Faults::new(&deployment.dir, store.id()),
+        file_runs: Default::default(),
         cancel: cancel.clone(),
         watch: Some((watcher.pace.clone(), watcher.samples.clone())),
         control,
@@ -218,11 +221,11 @@ pub(crate) async fn verify_with(
         wanted_standbys: &options.wanted_standbys,
     };
     let mut run = empty_run(loaded, deployment, store.id(), started);
-    run.notes = Assessment::outside_claim(options.notes.iter().cloned().chain(unread(&run.lab))).notes();
+    run.notes = Assessment::outside_claim(options.notes.iter().cloned().chain(unread_settings(&run.lab))).notes();
     run.changes_in_copy.clone_from(&options.changes_in_copy);
     run.start.services.clone_from(&options.services);
     if options.drill.is_none() {
-        run.start.store_log = Box::pin(crate::store_log::excerpt(&world)).await;
+        run.start.store_log = Box::pin(store_log::excerpt(&world)).await;
     }
     run.drill.clone_from(&options.drill);
     let mut kept = loaded.sha256.clone();
@@ -264,22 +267,6 @@ pub(crate) async fn verify_with(
     }
 }
 
-/// The keys in the nodes' settings that Patroni does not read. They are no failure, but the reader of a report should know
-/// that these settings have no effect.
-pub(crate) fn unread(lab: &LabFile) -> Vec<Text> {
-    let mut texts = Vec::new();
-    for node in lab.topology.nodes.values() {
-        let Node::Postgres(node) = node else { continue };
-        let fragment = settings::patroni(&lab.topology.defaults, node);
-        for text in without_effect(&fragment).into_iter().map(|(section, key)| texts::unread(section, key)) {
-            if !texts.contains(&text) {
-                texts.push(text);
-            }
-        }
-    }
-    texts
-}
-
 /// What the user of a stepping session has done is no part of a claim.
 fn noted(mut run: Run, notes: Vec<Text>) -> Run {
     run.notes.extend(Assessment::outside_claim(notes).notes());
@@ -314,12 +301,12 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         started: now.to_string(),
         took_ms: 0,
         ready_after_ms: deployment.ready_after_ms,
-        lab: crate::public_topology::lab(&loaded.lab.file, &deployment.plan),
+        lab: public_topology::lab(&loaded.lab.file, &deployment.plan),
         lab_sha256: loaded.sha256.clone(),
         nodes: nodes.collect(),
         versions: Default::default(),
         timing: deployment.timing().clone(),
-        project: crate::public_project::files(loaded, deployment),
+        project: public_project::files(loaded, deployment),
         verdict: Verdict::Inconclusive,
         points: (0, 0),
         parts: Vec::new(),

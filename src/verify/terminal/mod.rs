@@ -1,5 +1,7 @@
 //! Prints the progress of a run, with a line for each part, check and step.
 
+pub mod summary;
+
 use std::io::{self, Write};
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};

@@ -1,15 +1,12 @@
-//! What the tasks of an SQL homework share in one run: the student's copy of the database, and what the files have done.
+//! What the tasks of an SQL homework share in one run: the student's copy of the database, and the tasks of each file.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use labrun_homework::headings::TaskName;
 use labrun_homework::server::StudentCopy;
 use labrun_lab::Lab;
 use labrun_lab::model::{Step, StepAction};
 use serde_json::Value;
-
-use crate::steps::sql::FileRun;
 
 /// A check that looks for a model's rows in a file.
 struct KnownTask {
@@ -23,8 +20,6 @@ struct KnownTask {
 pub struct Homework {
     copy: Option<Arc<StudentCopy>>,
     tasks: Vec<KnownTask>,
-    /// By the file, and by all that says how it runs.
-    runs: Mutex<HashMap<String, Arc<FileRun>>>,
 }
 
 /// Whether a step compares a file with a model.
@@ -49,7 +44,7 @@ impl Homework {
                 });
             }
         }
-        Homework { copy, tasks, runs: Mutex::default() }
+        Homework { copy, tasks }
     }
 
     /// The database in which the files run instead of the lab's.
@@ -65,22 +60,5 @@ impl Homework {
     /// The place among these of the task whose step has this scope.
     pub(crate) fn place_of(&self, file: &str, scope: &str) -> Option<usize> {
         self.tasks.iter().filter(|task| task.file == file).position(|task| scope.starts_with(&task.scope))
-    }
-
-    fn runs(&self) -> MutexGuard<'_, HashMap<String, Arc<FileRun>>> {
-        self.runs.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn known_run(&self, key: &str) -> Option<Arc<FileRun>> {
-        self.runs().get(key).cloned()
-    }
-
-    pub(crate) fn keep_run(&self, key: String, run: Arc<FileRun>) {
-        self.runs().insert(key, run);
-    }
-
-    /// For a step that can change the data, after which the files can have other rows.
-    pub(crate) fn forget_runs(&self) {
-        self.runs().clear();
     }
 }

@@ -1,7 +1,7 @@
 //! Chaos: a random schedule of faults, injected one after another. The step's fact contains the whole schedule, so a
 //! run can be repeated with its seed.
 
-pub mod plan;
+mod plan;
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::plan::plan;
-use super::Observation;
-use super::steps::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble};
+use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble};
+use crate::Observation;
 use labrun_lab::model::{ChaosStep, FaultKind, FaultStep, Lang, Span};
 use labrun_lab::results::{ChaosResult, FaultResult, InjectedFault, PlannedFault, SkippedFault};
 use labrun_record::Source;
@@ -30,7 +30,7 @@ struct Results {
 }
 
 /// Runs the schedule.
-pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
+pub async fn run(step: &ChaosStep, env: &CheckEnv<'_>) -> Attempt {
     let seed = step.seed.unwrap_or_else(|| seed_of(&env.scope.run));
     let planned = plan(seed, step).map_err(Trouble::NoValue)?;
     let began = Instant::now();
@@ -71,7 +71,7 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
 }
 
 /// Injects the fault as soon as its target exists.
-async fn hit(one: &PlannedFault, env: &StepEnv<'_>) -> Attempt {
+async fn hit(one: &PlannedFault, env: &CheckEnv<'_>) -> Attempt {
     let fault = FaultStep {
         kind: one.kind,
         on: one.on.clone(),
@@ -82,7 +82,7 @@ async fn hit(one: &PlannedFault, env: &StepEnv<'_>) -> Attempt {
     };
     let ends = Instant::now() + TARGET_LIMIT;
     loop {
-        let attempt = env.faults.inject(&fault, env).await.and_then(|seen| match &seen.unmet {
+        let attempt = env.inject(&fault).await.and_then(|seen| match &seen.unmet {
             Some(unmet) if seen.caveat == Some(Caveat::NoEffect) => Err(Trouble::NotThere(unmet.text())),
             _ => Ok(seen),
         });
@@ -97,13 +97,13 @@ async fn hold(
     one: &PlannedFault,
     seen: &ActionResult,
     results: &mut Results,
-    env: &StepEnv<'_>,
+    env: &CheckEnv<'_>,
 ) -> Result<(), Trouble> {
     let FaultResult { node, nodes, to, at, .. } = seen.observation.result().unwrap_or_default();
     sleep(Duration::from_millis(one.hold_ms)).await;
     if !one.kind.is_start() {
         let heal = FaultStep::on_nodes(FaultKind::Heal, &[node]);
-        env.faults.inject(&heal, env).await?;
+        env.inject(&heal).await?;
     }
     results.lines.push(format!("{}; held for {}", seen.observation.output, exact_seconds(one.hold_ms)));
     results.injected.push(InjectedFault { kind: one.kind, nodes, to, at, held_ms: one.hold_ms });

@@ -1,12 +1,14 @@
 //! Controls the progress of a run: `verify` runs all steps without a pause; a stepping session waits for its user
 //! before each step, and can restart an earlier check.
 
+mod explained;
+
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
 
+pub use self::explained::{Explained, ExplainedTarget, Limit};
 use super::recorder::Recorder;
-use crate::stepping::Explained;
 use labrun_lab::model::{Step, Text};
 use labrun_lab::{Check, Loaded};
 use labrun_record::{Run, StepResult};

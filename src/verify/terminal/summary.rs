@@ -2,7 +2,7 @@
 
 use indexmap::IndexMap;
 
-use crate::terminal::{named, painted, word};
+use super::{named, painted, word};
 use labrun_lab::answers::Grade;
 use labrun_lab::model::Lang;
 use labrun_observe::table;

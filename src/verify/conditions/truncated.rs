@@ -11,7 +11,7 @@ use regex::{Captures, Regex};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::evidence::has_word;
+use super::words::has_word;
 use labrun_lab::expr::{self, ExprError};
 use labrun_lab::results::{Partial, Unit};
 use labrun_lab::text;

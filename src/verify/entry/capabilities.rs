@@ -1,12 +1,11 @@
 //! Checks, before anything starts, whether a deployment supports everything that a lab does to its nodes.
 
-use serde_json::{Value, json};
-
-use super::entry::VerifyError;
-use super::steps::target::node_of_role;
+use super::VerifyError;
+use crate::attempt::target::node_of_role;
+use crate::runner::known_values;
 use labrun_deploy::{Backend, Deployment, NodeAction};
 use labrun_lab::model::StepAction;
-use labrun_lab::{Check, Lab, Loaded, expr};
+use labrun_lab::{Loaded, expr};
 use labrun_observe::ClusterView;
 
 /// Fails if the deployment does not support a fault or a program of the lab.
@@ -52,17 +51,12 @@ fn actions(loaded: &Loaded, deployment: &Deployment, view: &ClusterView) -> Vec<
             StepAction::Exec(exec) => (NodeAction::Exec, &exec.on),
             _ => continue,
         };
-        let context = context(&loaded.lab, check);
+        let context = known_values(&loaded.lab, check);
         let on = expr::render(on, &context).unwrap_or_default();
         let each = labrun_lab::model::FaultStep::each_target(&on).into_iter();
         actions.extend(each.flat_map(|on| nodes(on, deployment, view)).map(|node| (action, node)));
     }
     actions
-}
-
-/// The values that are known before the first step.
-pub(crate) fn context(lab: &Lab, check: &Check) -> Value {
-    json!({"vars": lab.file.vars, "params": check.known_params()})
 }
 
 /// The nodes that a role or a name selects now.

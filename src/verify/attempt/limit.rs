@@ -4,13 +4,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::Trouble;
-use crate::Cancel;
-use crate::deadlines::millis;
-use labrun_lab::locale;
+use crate::{Cancel, Trouble};
 use labrun_lab::model::Text;
 use labrun_lab::text;
-use labrun_record::texts;
 
 /// The time of an attempt in a step without `within`. In other steps, a server that is silent for this time may be gone.
 pub const TRY_LIMIT: Duration = Duration::from_secs(10);
@@ -30,27 +26,27 @@ impl Limit {
     }
 
     /// Waits for the attempt's time from now on, or until the step ends.
-    pub(super) async fn reached(&self) {
+    pub(crate) async fn reached(&self) {
         let _ = tokio::time::timeout(self.time, self.stop.cancelled()).await;
     }
 
     /// The same for a shorter time.
-    pub(super) async fn reached_within(&self, time: Duration) {
+    pub(crate) async fn reached_within(&self, time: Duration) {
         let _ = tokio::time::timeout(time, self.stop.cancelled()).await;
     }
 
     /// What is left of the attempt's time.
-    pub(super) fn left(&self) -> Duration {
+    pub(crate) fn left(&self) -> Duration {
         self.time.saturating_sub(self.elapsed())
     }
 
     /// Whether the step has ended.
-    pub(super) fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         self.stop.is_cancelled()
     }
 
     /// Does something that leaves nothing behind if the step ends in the meantime.
-    pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Result<T, Trouble> {
+    pub(crate) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Result<T, Trouble> {
         tokio::select! {
             biased;
             () = self.stop.cancelled() => Err(Trouble::NotThere(no_answer())),
@@ -59,14 +55,9 @@ impl Limit {
     }
 
     /// The time since the attempt began.
-    pub(super) fn elapsed(&self) -> Duration {
+    pub(crate) fn elapsed(&self) -> Duration {
         self.began.elapsed()
     }
-}
-
-/// A time in the current language.
-pub(crate) fn shown(time: Duration) -> String {
-    texts::time(millis(time), locale::lang())
 }
 
 /// The reason of a step that has observed nothing.
