@@ -68,15 +68,6 @@ fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// The reason without its prefix, for display while a step is waiting.
-pub fn brief(reason: &Text) -> Text {
-    Text::each(|lang| {
-        let text = reason.get(lang);
-        let prefix = if lang == Lang::Ru { NOTHING_PROVED_RU } else { NOTHING_PROVED };
-        text.strip_prefix(prefix).unwrap_or(text).to_owned()
-    })
-}
-
 /// When a condition for the whole time became false.
 pub fn broke_after(ms: u64, allowed: &str) -> Text {
     let seconds = seconds(ms);

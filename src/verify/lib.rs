@@ -29,7 +29,7 @@ pub mod world;
 
 pub use cancel::{Cancel, Canceller, cancellation};
 pub use entry::{Options, Verified, VerifyError, check, empty_run, verify};
-pub use recorder::{Consumer, Observation, Recorder};
+pub use recorder::{Consumer, Observation, Recorder, TypedResult};
 pub use runner::Blocked;
 pub use store::JsonLines;
 pub use terminal::{Terminal, summary};

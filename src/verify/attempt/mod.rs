@@ -13,8 +13,8 @@ pub use self::output::bounded;
 use crate::conditions::UnmetCondition;
 use crate::world::World;
 use crate::{Observation, Recorder, Trouble};
-use labrun_lab::Library;
 use labrun_lab::model::{Text, Topology};
+use labrun_lab::{Library, text};
 
 /// The environment of one action.
 pub struct StepEnv<'a> {
@@ -48,6 +48,14 @@ pub struct ActionResult {
     pub answer: Option<String>,
     /// Whether the node has answered.
     pub reply: Reply,
+}
+
+/// The reason if an action has returned the result of another kind of action.
+pub(crate) fn lost_result() -> Text {
+    text!(
+        "labrun не может прочитать результат этого шага; это ошибка в labrun",
+        "labrun cannot read the result of this step; this is a bug in labrun"
+    )
 }
 
 /// Whether a node has answered an action.

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::recorder::Observation;
+use crate::recorder::{Observation, TypedResult};
 use labrun_deploy::{DeployedNode, Deployment, NodeLocation};
 use labrun_lab::model::Text;
 use labrun_lab::text;
@@ -189,6 +189,7 @@ impl Plan {
             source: Source::Tried { command },
             output: lines.join("\n"),
             value: json!({ "node": self.node, "asker": self.asker, "ports": ports.collect::<Vec<_>>() }),
+            typed: TypedResult::Other,
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::recorder::Observation;
+use crate::recorder::{Observation, TypedResult};
 use labrun_deploy::trial::{Steps, Subject, TrialContainer};
 use labrun_lab::model::{Experiment, Text};
 use labrun_lab::text;
@@ -148,6 +148,7 @@ pub fn seen(
         source: Source::Tried { command },
         output: lines.join("\n"),
         value,
+        typed: TypedResult::Other,
     }
 }
 

@@ -3,12 +3,11 @@
 use serde_json::json;
 
 use super::journal::FaultSpec;
-use crate::Observation;
 use crate::world::World;
+use crate::{Observation, TypedResult};
 use labrun_deploy::Placement;
 use labrun_lab::diagnostic::passwords;
 use labrun_lab::model::FaultKind;
-use labrun_lab::results::FaultResult;
 
 /// The exit code of a container after SIGKILL.
 const KILLED: i64 = 137;
@@ -46,8 +45,11 @@ pub(super) async fn find(spec: &FaultSpec, took_ms: u64, world: &dyn World) -> O
 impl ForcedStop {
     pub fn add_to(self, observation: &mut Observation) {
         observation.output += &format!("; {} did not end on the signal, and was killed", self.node);
-        let fault = observation.result().unwrap_or_default();
-        observation.value = json!(FaultResult { killed: Some(self.node), killed_command: self.command, ..fault });
+        if let TypedResult::Fault(fault) = &mut observation.typed {
+            fault.killed = Some(self.node);
+            fault.killed_command = self.command;
+            observation.value = json!(fault);
+        }
     }
 }
 

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::Injected;
 use super::journal::FaultSpec;
-use crate::Observation;
 use crate::attempt::target::Target;
+use crate::{Observation, TypedResult};
 use labrun_lab::model::{FaultKind, Lang, Text};
 use labrun_lab::results::FaultResult;
 use labrun_record::Source;
@@ -43,25 +43,27 @@ pub(super) fn healed(spec: &FaultSpec, target: &Target, undone: &[String], at_us
 fn seen(spec: &FaultSpec, target: &Target, output: String, at_us: u64, took_ms: u64) -> Observation {
     let Target { node, role, member, timeline, lease_holder } = target;
     let kind = spec.kind.word();
+    let result = FaultResult {
+        kind: kind.to_owned(),
+        node: node.clone(),
+        nodes: spec.nodes.clone(),
+        to: spec.to.clone(),
+        role: role.clone(),
+        member: member.clone(),
+        timeline: *timeline,
+        lease_holder: lease_holder.clone(),
+        at: at_us / 1000,
+        took_ms,
+        killed: None,
+        killed_command: None,
+    };
     Observation {
         node: Some(node.clone()),
         role: role.clone(),
         source: Source::Fault { fault: kind.to_owned(), command: command(spec) },
         output,
-        value: json!(FaultResult {
-            kind: kind.to_owned(),
-            node: node.clone(),
-            nodes: spec.nodes.clone(),
-            to: spec.to.clone(),
-            role: role.clone(),
-            member: member.clone(),
-            timeline: *timeline,
-            lease_holder: lease_holder.clone(),
-            at: at_us / 1000,
-            took_ms,
-            killed: None,
-            killed_command: None,
-        }),
+        value: json!(result),
+        typed: TypedResult::Fault(Box::new(result)),
     }
 }
 

@@ -5,12 +5,12 @@ use serde_json::Value;
 
 use super::outcome::answer_of;
 use crate::Trouble;
+use crate::TypedResult;
 use crate::attempt::{ActionResult, Attempt, Reply};
 use crate::conditions::{self, Assertion, Clause, UnmetCondition, first_unmet};
 use crate::scope::Scope;
 use labrun_lab::expr;
 use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep};
-use labrun_lab::results::Response;
 use labrun_record::{Verdict, texts};
 
 /// The result of an attempt.
@@ -38,7 +38,7 @@ pub struct Ruling {
 pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> Ruling {
     let mut captures = IndexMap::new();
     let judged = weigh(step, attempt, scope, workload, &mut captures);
-    let Err(Objection { verdict, reason, condition }) = judged else {
+    let Err(Objection { verdict, reason, words, condition }) = judged else {
         return Ruling {
             verdict: Verdict::Pass,
             reason: None,
@@ -53,7 +53,7 @@ pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> 
     let is_expression = verdict == Verdict::Fail && condition.as_ref().is_some_and(|it| it.evidence.is_none());
     let for_students = condition.as_ref().and_then(|it| it.for_students.clone()).filter(|_| scope.is_graded);
     let expression = condition.as_ref().map(|it| it.expression.clone());
-    let (words, condition) = condition.map_or_else(|| (texts::brief(&reason), None), |it| (it.waiting, it.evidence));
+    let (words, condition) = condition.map_or((words, None), |it| (it.waiting, it.evidence));
     let (reason, condition) = for_students.map_or((reason, condition), |reason| (texts::unproved(reason), None));
     let hint = hint(step, attempt, scope, workload, &captures);
     Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures, expression }
@@ -70,10 +70,14 @@ pub fn violated(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value)
     capture(step, seen, scope, workload, &mut captures);
     let context = own_context(step, scope, &captures, workload, result);
     let own = step.expect.len() + step.never.len();
+    let assertions = step.assertions();
+    // `expect_body` is a pattern and no expression. It comes last.
+    let has_pattern = matches!(&step.action, StepAction::Http(http) if http.expect_body.is_some());
+    let place_of_pattern = has_pattern.then(|| assertions.len() - 1);
     let is_violated = |(place, expression): &(usize, String)| {
-        if expression.starts_with("expect_body: ") {
-            return seen.unmet.is_some()
-                && seen.observation.result().and_then(|it: Response| it.status).is_some_and(|status| status < 400);
+        if Some(*place) == place_of_pattern {
+            let TypedResult::Response(response) = &seen.observation.typed else { return false };
+            return seen.unmet.is_some() && response.status.is_some_and(|status| status < 400);
         }
         let clause = if (step.expect.len()..own).contains(place) { Clause::Never } else { Clause::Expect };
         // After an error, the fields that the step's own conditions read are empty.
@@ -82,20 +86,22 @@ pub fn violated(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value)
         let assertion = Assertion::of(clause, &condition, "").about(answer_of(step, seen, scope));
         is_readable && conditions::is_violated(&assertion, &context)
     };
-    step.assertions().into_iter().enumerate().filter(is_violated).map(|(place, _)| place).collect()
+    assertions.into_iter().enumerate().filter(is_violated).map(|(place, _)| place).collect()
 }
 
 /// Why an attempt does not pass.
 struct Objection {
     verdict: Verdict,
     reason: Text,
+    /// The reason without the words that say what it means for the verdict.
+    words: Text,
     condition: Option<Box<UnmetCondition>>,
 }
 
 impl Objection {
-    fn new(verdict: Verdict, reason: Text) -> Objection {
-        let reason = if verdict == Verdict::Inconclusive { texts::unproved(reason) } else { reason };
-        Objection { verdict, reason, condition: None }
+    fn new(verdict: Verdict, words: Text) -> Objection {
+        let reason = if verdict == Verdict::Inconclusive { texts::unproved(words.clone()) } else { words.clone() };
+        Objection { verdict, reason, words, condition: None }
     }
 
     /// `verdict` applies if the condition has a value.
@@ -233,7 +239,14 @@ mod tests {
     }
 
     fn seen(value: Value, unmet: Option<&str>) -> Attempt {
-        let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
+        let observation = Observation {
+            node: None,
+            role: None,
+            source: Source::Cluster,
+            output: String::new(),
+            value,
+            typed: TypedResult::Other,
+        };
         Ok(ActionResult {
             reply: Default::default(),
             answer: None,
@@ -390,6 +403,7 @@ mod tests {
                 source: Source::Cluster,
                 output: String::new(),
                 value: truncated::note(result, "rows", Truncation::items(2, 9)),
+                typed: TypedResult::Other,
             },
         });
         for expect in ["[3] not in rows", "[3] in rows"] {

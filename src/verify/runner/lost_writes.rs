@@ -1,8 +1,5 @@
 //! Lost writes fail a check unless the lab accepts them by name: with `max_lost_writes`, or with a condition about them.
 
-use serde::Deserialize;
-use serde_json::Value;
-
 use super::check::CheckRun;
 use labrun_lab::design::Design;
 use labrun_lab::model::{Step, StepAction};
@@ -16,10 +13,9 @@ const PARAMETER: &str = "max_lost_writes";
 const FIELDS: [&str; 4] = ["lost", "lost_count", "stored", "verdict"];
 
 impl CheckRun<'_> {
-    /// `step` has stopped the `workload`, with this `result`.
-    pub(super) fn assess_lost_writes(&self, step: &Step, workload: &str, result: &Value) -> Assessment {
+    /// `step` has stopped the `workload`, with the result `stopped`.
+    pub(super) fn assess_lost_writes(&self, step: &Step, workload: &str, stopped: &StoppedWorkload) -> Assessment {
         let mut assessment = Assessment::default();
-        let Ok(stopped) = StoppedWorkload::deserialize(result) else { return assessment };
         let Some((lost @ 1.., acked)) = stopped.lost_of_acked() else { return assessment };
 
         // These judge the loss later. A drill has a check for it, so that its other faults still run, and the step `targets`
@@ -32,10 +28,10 @@ impl CheckRun<'_> {
         let seen = sentence(lost, acked, &self.check.id);
         let limit = target.or_else(|| self.scope.params.get(PARAMETER)?.as_u64());
         let waiver = self.waiver_for_lost_writes(step, lost, limit);
-        if !waiver.is_given() && limit.is_none() && self.is_outside_mark(step, &stopped) {
+        if !waiver.is_given() && limit.is_none() && self.is_outside_mark(step, stopped) {
             assessment.add_outside_claim(seen);
         } else {
-            assessment.add_finding(Finding { seen, repair: self.repair_for_lost_writes(&stopped), waiver });
+            assessment.add_finding(Finding { seen, repair: self.repair_for_lost_writes(stopped), waiver });
         }
         assessment
     }

@@ -113,6 +113,7 @@ mod tests {
     use super::super::judge::rule;
     use super::*;
     use crate::Observation;
+    use crate::TypedResult;
 
     #[test]
     fn each_kind_of_failure_has_its_outcome() {
@@ -140,6 +141,7 @@ mod tests {
                 source: Source::Cluster,
                 output: String::new(),
                 value: value.clone(),
+                typed: TypedResult::Other,
             };
             let attempt = Ok(ActionResult { observation, reply, unmet: None, caveat: None, answer: None });
             let ruling = rule(&step, &attempt, &Scope { is_graded: true, ..Scope::default() }, &json!({}));

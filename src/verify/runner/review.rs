@@ -1,12 +1,12 @@
 //! Reviews an attempt whose conditions are met. It does not pass if its result has an error that nobody reads, or if the
 //! conditions hold only because something was not observed.
 
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::check::CheckRun;
 use super::judge::{judged_workload, rule};
 use super::{unobserved, unread};
+use crate::TypedResult;
 use crate::attempt::ActionResult;
 use crate::conditions::words::{conditions, has_word};
 use crate::conditions::{Assertion, first_unmet};
@@ -27,13 +27,13 @@ impl CheckRun<'_> {
     /// `counts` are those of the workloads.
     pub(super) fn flaw(&self, step: &Step, seen: &ActionResult, counts: &Value) -> Option<Flaw> {
         let (result, mut whole) = (&seen.observation.value, step.clone());
-        let assessment = self.assess(step, result);
+        let assessment = self.assess(step, &seen.observation.typed);
         if let Some(reason) = assessment.reason() {
             let has_failed = assessment.verdict() == Verdict::Fail;
             return Some(if has_failed { Flaw::UnreadError(reason) } else { Flaw::Unobserved(reason) });
         }
-        if judged_workload(step).is_some() {
-            if let Some(error) = unread::error(result, |field| self.reader(step, field).is_some()) {
+        if let TypedResult::StoppedWorkload(stopped) = &seen.observation.typed {
+            if let Some(error) = unread::error(stopped, |field| self.reader(step, field).is_some()) {
                 return Some(Flaw::UnreadError(error));
             }
             // A later step can put a limit on a value that this one captures.
@@ -52,10 +52,10 @@ impl CheckRun<'_> {
     }
 
     /// What the result of a step says about the check's claim, whatever the step's conditions are.
-    fn assess(&self, step: &Step, result: &Value) -> Assessment {
-        match (&step.action, judged_workload(step)) {
-            (_, Some(workload)) => self.assess_lost_writes(step, workload, result),
-            (StepAction::Chaos(_), _) => self.assess_skipped_faults(step, result),
+    fn assess(&self, step: &Step, result: &TypedResult) -> Assessment {
+        match (result, judged_workload(step)) {
+            (TypedResult::StoppedWorkload(stopped), Some(workload)) => self.assess_lost_writes(step, workload, stopped),
+            (TypedResult::Chaos(chaos), _) => self.assess_skipped_faults(step, chaos),
             _ => Assessment::default(),
         }
     }
@@ -66,13 +66,22 @@ impl CheckRun<'_> {
         if done.verdict != Verdict::Pass || !can_have_notes {
             return Assessment::default();
         }
-        let fact = self.run.recorder.facts().into_iter().find(|fact| done.facts.contains(&fact.id));
-        fact.map_or_default(|fact| self.assess(step, &fact.value))
+
+        // Notes are public, so they are made from the recorded fact, whose secrets are masked.
+        let Some(fact) = self.run.recorder.facts().into_iter().find(|fact| done.facts.contains(&fact.id)) else {
+            return Assessment::default();
+        };
+        match judged_workload(step) {
+            Some(name) => {
+                fact.stopped_workload().map_or_default(|stopped| self.assess_lost_writes(step, name, &stopped))
+            }
+            None => fact.result().map_or_default(|chaos| self.assess_skipped_faults(step, &chaos)),
+        }
     }
 
-    fn assess_skipped_faults(&self, step: &Step, result: &Value) -> Assessment {
+    fn assess_skipped_faults(&self, step: &Step, chaos: &ChaosResult) -> Assessment {
         let mut assessment = Assessment::default();
-        let skipped = ChaosResult::deserialize(result).unwrap_or_default().skipped;
+        let skipped = &chaos.skipped;
         let Some(first) = skipped.first() else { return assessment };
 
         let count = skipped.len();

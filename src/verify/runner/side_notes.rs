@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::ActiveRun;
 use super::check::CheckRun;
-use crate::Observation;
 use crate::steps::service_ends::ServiceWatch;
+use crate::{Observation, TypedResult};
 use labrun_deploy::BackendKind;
 use labrun_lab::model::{StepAction, Topology};
 use labrun_lab::results::ExecResult;
@@ -56,6 +56,7 @@ impl CheckRun<'_> {
             source: Source::Step { action: Ending::ACTION.to_owned(), command: None },
             output: ending.text().en().to_owned(),
             value: json!(ending),
+            typed: TypedResult::Other,
         };
         let recorder = &self.run.recorder;
         recorder.observed(&format!("{}/{}", self.name, Ending::ACTION), recorder.now_ms(), observation);

@@ -18,11 +18,10 @@ use crate::conditions::with_remedy;
 use crate::deadlines::{Allowed, allowed, millis};
 use crate::steps::{self, CheckEnv};
 use crate::world::homework::is_task;
-use crate::{Cancel, Observation, Trouble, cancellation};
+use crate::{Cancel, Observation, Trouble, TypedResult, cancellation};
 use labrun_deploy::{Awaited, Placement};
 use labrun_lab::expr;
 use labrun_lab::model::{Budget, CheckLevel, Deadline, FaultKind, Lang, Span, Step, StepAction, Text, WorkloadStep};
-use labrun_lab::results::StoppedSql;
 use labrun_lab::text;
 use labrun_lab::types::workload;
 use labrun_operation::wait::{Answer, Unmet, until};
@@ -335,7 +334,7 @@ impl CheckRun<'_> {
                 (answer, Some(stability)) => stability.judge(answer),
                 (answer, None) => answer,
             };
-            let is_final = self.has_lost_writes(step, &tried);
+            let is_final = self.has_lost_writes(&tried);
             keep(last, tried, stop);
             if stop.is_cancelled() || is_final { Answer::Never(()) } else { answer }
         })
@@ -347,11 +346,11 @@ impl CheckRun<'_> {
     }
 
     /// Whether the step has failed with rows that the leader of the only cluster lacks. They cannot arrive later.
-    fn has_lost_writes(&self, step: &Step, tried: &Try) -> bool {
+    fn has_lost_writes(&self, tried: &Try) -> bool {
         let Ok(ActionResult { observation, .. }) = &tried.attempt else { return false };
-        judged_workload(step).is_some()
-            && tried.ruling.verdict == Verdict::Fail
-            && observation.result::<StoppedSql>().is_some_and(|sql| sql.writes.lost_count > Some(0))
+        let TypedResult::StoppedWorkload(stopped) = &observation.typed else { return false };
+        tried.ruling.verdict == Verdict::Fail
+            && stopped.sql().is_some_and(|sql| sql.writes.lost_count > Some(0))
             && self.run.world.deployment().clusters().len() == 1
     }
 

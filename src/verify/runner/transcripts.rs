@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use regex::Regex;
 
-use crate::Observation;
 use crate::world::World;
+use crate::{Observation, TypedResult};
 use labrun_compose::project::Project;
 use labrun_deploy::{DeployedNode, NodeControl, NodeLocation, NodeStatus, Placement, ProgramEnd};
 use labrun_engine::Address;
 use labrun_lab::library::Library;
-use labrun_lab::results::{ClusterResult, ClusterState, FaultResult, MemberView, SqlFileResult, SqlResult};
+use labrun_lab::results::{ClusterState, MemberView, SqlResult};
 use labrun_record::{Source, SqlClient, Transcript};
 
 const LIMIT: Duration = Duration::from_secs(5);
@@ -62,7 +62,7 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
     let deployment = world.deployment();
     let Placement::Attached(placement) = &deployment.placement else { return members(seen, world).await };
     // The real psql never gets a student's file.
-    if matches!(seen.source, Source::Sql { .. }) && seen.result::<SqlFileResult>().is_some() {
+    if matches!(seen.typed, TypedResult::SqlFile(_)) {
         return None;
     }
     let (NodeControl::Engine(engine), project) = (&placement.control, Project::read(&deployment.plan.project)) else {
@@ -71,7 +71,7 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
     project.compose.as_ref().filter(|_| !deployment.is_drill())?;
     let node = seen.node.as_deref().and_then(|node| deployment.node(node));
     if let Source::Fault { fault, .. } = &seen.source {
-        let is_single = seen.result::<FaultResult>().is_some_and(|fault| fault.nodes.len() == 1);
+        let is_single = matches!(&seen.typed, TypedResult::Fault(fault) if fault.nodes.len() == 1);
         // These two can be repeated.
         return docker(engine, fault, node.filter(|_| is_single && ["stop", "start"].contains(&fault.as_str()))?).await;
     }
@@ -82,7 +82,7 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
             (patronictl(&service.command), "Member")
         }
         Source::Sql { statement, via, client: login } if *login == SqlClient::default() && !via.contains(':') => {
-            let SqlResult { sqlstate, error, .. } = seen.result()?;
+            let SqlResult { sqlstate, error, .. } = seen.typed.sql_answer()?;
             let is_refused = sqlstate.as_deref() == Some(READ_ONLY) && !has_faults && !statement.contains(';');
             let is_query = error.is_none() && (is_harmless(statement) || is_repeatable_write(statement));
             if !is_refused && !is_query {
@@ -110,7 +110,7 @@ pub async fn current_members(seen: &Observation, world: &dyn World) -> Option<Tr
     let begun = tokio::time::Instant::now();
     while begun.elapsed() < KEY_DELAY {
         let list = of(seen, true, world).await?;
-        if has_same_roles(&list.output, &cluster(seen)?) {
+        if has_same_roles(&list.output, cluster(seen)?) {
             return Some(list);
         }
         tokio::time::sleep(PAUSE).await;
@@ -118,8 +118,9 @@ pub async fn current_members(seen: &Observation, world: &dyn World) -> Option<Tr
     None
 }
 
-fn cluster(seen: &Observation) -> Option<ClusterState> {
-    Some(seen.result::<ClusterResult>()?.cluster)
+fn cluster(seen: &Observation) -> Option<&ClusterState> {
+    let TypedResult::Cluster(result) = &seen.typed else { return None };
+    Some(&result.cluster)
 }
 
 fn has_same_roles(list: &str, cluster: &ClusterState) -> bool {
@@ -141,7 +142,7 @@ fn has_same_roles(list: &str, cluster: &ClusterState) -> bool {
 
 /// Other nodes may be cut off from the store.
 fn leader<'w>(seen: &Observation, world: &'w dyn World) -> Option<&'w DeployedNode> {
-    world.deployment().node(&cluster(seen)?.leader?)
+    world.deployment().node(cluster(seen)?.leader.as_deref()?)
 }
 
 /// `patronictl list` on a node of labrun's own deployment.

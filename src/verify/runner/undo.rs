@@ -81,12 +81,13 @@ fn not_undone(fault: &Injected, why: &Text) -> Text {
 /// The errors of a workload that no step has stopped, so that no condition can have accepted them.
 fn assess_unjudged(workload: &str, check: &str, end: &Fact) -> Assessment {
     let mut assessment = Assessment::default();
-    if let Some((lost @ 1.., acked)) = end.stopped_workload().and_then(|stopped| stopped.lost_of_acked()) {
+    let Some(stopped) = end.stopped_workload() else { return assessment };
+    if let Some((lost @ 1.., acked)) = stopped.lost_of_acked() {
         let step = format!("{{workload: {{stop: {workload}}}, expect: [lost_count <= {lost}]}}");
         let seen = lost_writes::sentence(lost, acked, check);
         assessment.add_finding(Finding { seen, repair: None, waiver: Waiver::Possible(step) });
     }
-    if let Some(error) = unread::error(&end.value, |_| false) {
+    if let Some(error) = unread::error(&stopped, |_| false) {
         let seen = text!(
             "нагрузку `{workload}` не останавливает ни один шаг: {error}",
             "no step stops the workload `{workload}`: {error}"

@@ -1,17 +1,13 @@
 //! Finds an error in a workload's history that no condition reads. Like an exit code or an HTTP status, it fails the step.
 //! Lost writes have their own rule, because parameters can accept them too.
 
-use serde::Deserialize;
-use serde_json::Value;
-
 use labrun_lab::model::{Text, WorkloadStart};
 use labrun_lab::results::StoppedWorkload;
 use labrun_lab::text;
 use labrun_record::history::judge::WRONG_BODY;
 
 /// The first such error in the result of a stopped workload. `reads` returns whether a condition reads a field.
-pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text> {
-    let result = StoppedWorkload::deserialize(result).ok()?;
+pub(super) fn error(result: &StoppedWorkload, reads: impl Fn(&str) -> bool) -> Option<Text> {
     if result.verdict() != "fail" || reads("verdict") {
         return None;
     }
@@ -94,9 +90,10 @@ mod tests {
         ] {
             result["verdict"] = json!("fail");
             result["table"] = json!("t");
-            let found = error(&result, |name| failing.contains(&name)).unwrap();
+            let stopped: StoppedWorkload = serde_json::from_value(result.clone()).unwrap();
+            let found = error(&stopped, |name| failing.contains(&name)).unwrap();
             assert!(found.get(Lang::En).ends_with(&format!("`{field}`")), "{result}: {found:?}");
-            assert_eq!(error(&result, |name| passing.contains(&name)), None, "{result}");
+            assert_eq!(error(&stopped, |name| passing.contains(&name)), None, "{result}");
         }
     }
 }

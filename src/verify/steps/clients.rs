@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 use super::standby_writes::StandbyWatch;
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
-use crate::Observation;
 use crate::world::World;
+use crate::{Observation, TypedResult};
 use labrun_lab::model::ClientsStep;
 use labrun_lab::results::clients::{ACTION, Clients, Sessions};
 use labrun_lab::{expr, text};
@@ -127,5 +127,12 @@ pub(super) fn observation(clients: &Clients, world: &dyn World) -> Observation {
 
     let command = super::evidence::query_on_each(members(world).into_iter(), ClientsStep::QUERY);
     let source = Source::Step { action: ACTION.to_owned(), command: Some(command) };
-    Observation { node: None, role: None, source, output: output.trim_end().to_owned(), value: json!(clients) }
+    Observation {
+        node: None,
+        role: None,
+        source,
+        output: output.trim_end().to_owned(),
+        value: json!(clients),
+        typed: TypedResult::Other,
+    }
 }

@@ -1,10 +1,10 @@
 //! Queries the state of the whole cluster.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, haproxy, target};
-use crate::Observation;
 use crate::world::World;
+use crate::{Observation, TypedResult};
 use labrun_lab::expr;
 use labrun_lab::model::{ClusterStep, Text};
 use labrun_lab::results::{ClusterResult, ClusterState};
@@ -32,7 +32,15 @@ pub(super) fn of(written: Option<&str>, env: &CheckEnv<'_>) -> Result<Option<Str
 /// Without PostgreSQL there are no members, so the text has the states of the nodes.
 pub(super) async fn observation(view: &ClusterView, world: &dyn World) -> Observation {
     let output = if world.deployment().has_postgres() { print(view) } else { print_nodes(world).await };
-    Observation { node: None, role: None, source: Source::Cluster, output, value: value(view) }
+    let result = result(view);
+    Observation {
+        node: None,
+        role: None,
+        source: Source::Cluster,
+        output,
+        value: json!(result),
+        typed: TypedResult::Cluster(Box::new(result)),
+    }
 }
 
 async fn print_nodes(world: &dyn World) -> String {
@@ -45,7 +53,7 @@ async fn print_nodes(world: &dyn World) -> String {
 }
 
 /// The state as values for expressions. If there is no answer from the proxy, it has no servers that are up.
-pub(super) fn value(view: &ClusterView) -> Value {
+fn result(view: &ClusterView) -> ClusterResult {
     let proxy = view.proxy.as_ref().map(|proxy| haproxy::state(proxy, Clone::clone)).unwrap_or_default();
     let delayed = view.members.iter().filter(|member| member.is_behind_on_purpose());
     let cluster = ClusterState {
@@ -63,7 +71,7 @@ pub(super) fn value(view: &ClusterView) -> Value {
         proxy_troubles: in_english(&view.proxy_troubles),
         dcs_seen: view.dcs_seen,
     };
-    json!(ClusterResult { cluster, proxy })
+    ClusterResult { cluster, proxy }
 }
 
 fn in_english(texts: &[Text]) -> Vec<String> {
@@ -129,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_proxy_that_does_not_answer_has_no_server_up() {
-        let context = value(&view());
+        let context = json!(result(&view()));
         assert_eq!(expr::value("proxy.up == [] and cluster.proxy.up == []", &context), Ok(json!(true)));
         assert_eq!(expr::value("cluster.leader", &context), Ok(json!("a")));
     }
@@ -137,7 +145,7 @@ mod tests {
     #[test]
     fn the_troubles_of_the_proxy_are_texts_like_all_troubles() {
         let troubles = vec![Text::new("нет связи", "no connection")];
-        let context = value(&ClusterView { troubles: troubles.clone(), proxy_troubles: troubles, ..view() });
+        let context = json!(result(&ClusterView { troubles: troubles.clone(), proxy_troubles: troubles, ..view() }));
         assert_eq!(context["cluster"]["proxy_troubles"], json!(["no connection"]));
         assert_eq!(expr::value("cluster.troubles == cluster.proxy_troubles", &context), Ok(json!(true)));
     }

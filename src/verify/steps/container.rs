@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, target};
-use crate::Observation;
 use crate::conditions::words::mentions;
+use crate::{Observation, TypedResult};
 use labrun_compose::project::as_written;
 use labrun_lab::model::{ContainerStep, Step};
 use labrun_lab::results::ContainerResult;
@@ -56,8 +56,14 @@ pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &CheckEnv<'_>) 
         ..written
     });
     let source = Source::Step { action: "container".to_owned(), command: None };
-    let observation =
-        Observation { output: output(&value, whole), value, node: Some(target.node), role: target.role, source };
+    let observation = Observation {
+        output: output(&value, whole),
+        value,
+        node: Some(target.node),
+        role: target.role,
+        source,
+        typed: TypedResult::Other,
+    };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, unmet: None, observation })
 }
 

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::http::{admitted, url};
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, bounded, cluster, target};
-use crate::Observation;
+use crate::{Observation, TypedResult};
 use labrun_lab::locale::english;
 use labrun_lab::model::DcsStep;
 use labrun_lab::results::DcsResult;
@@ -61,6 +61,7 @@ pub(super) async fn run(step: &DcsStep, env: &CheckEnv<'_>) -> Attempt {
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
             value: json!(result),
+            typed: TypedResult::Dcs(Box::new(result)),
             node: Some(target.node),
             role: None,
             source,
@@ -97,6 +98,7 @@ async fn over_rest(step: &DcsStep, key: &str, env: &CheckEnv<'_>) -> Attempt {
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
             value: json!(result),
+            typed: TypedResult::Dcs(Box::new(result)),
             node: None,
             role: None,
             source: Source::Http { method: "GET".to_owned(), url, curl: Vec::new() },

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, target};
-use crate::Observation;
+use crate::{Observation, TypedResult};
 use labrun_deploy::BackendKind;
 use labrun_lab::model::EditStep;
 use labrun_lab::results::EditResult;
@@ -36,6 +36,7 @@ pub(super) async fn run(step: &EditStep, env: &CheckEnv<'_>) -> Attempt {
         node: Some(node),
         role: target.role,
         source: Source::Edit { file },
+        typed: TypedResult::Other,
     };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
 }

@@ -6,10 +6,10 @@ use serde_json::json;
 
 use super::limit::Limit;
 use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, Unmet, bounded, target};
-use crate::Observation;
 use crate::attempt::output::failure;
 use crate::conditions::words::mentions;
 use crate::deadlines::shown;
+use crate::{Observation, TypedResult};
 use labrun_deploy::{ExecOutput, NodeStatus, ProgramEnd};
 use labrun_lab::model::{ExecStep, Step, Text};
 use labrun_lab::results::{ExecResult, Partial, Truncation};
@@ -79,14 +79,17 @@ pub(super) async fn run(
         .filter(|text| !text.is_empty())
         .copied()
         .collect::<Vec<_>>();
+    let output = bounded(&output.join("\n"), MAX_OUTPUT) + &omitted(&ran);
+    let result = result(&target.node, ran, to);
     Ok(ActionResult {
         reply: if caveat.is_some() { Reply::Silence } else { Reply::Answer },
-        answer: Some(ran.stdout.clone()),
+        answer: Some(result.stdout.clone()),
         caveat,
         unmet,
         observation: Observation {
-            output: bounded(&output.join("\n"), MAX_OUTPUT) + &omitted(&ran),
-            value: json!(result(&target.node, ran, to)),
+            output,
+            value: json!(result),
+            typed: TypedResult::Exec(Box::new(result)),
             node: Some(target.node),
             role: target.role,
             source: Source::Exec { argv },

@@ -1,9 +1,9 @@
 //! Reads HAProxy's statistics.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{ActionResult, Attempt, CheckEnv, Reply, target};
-use crate::Observation;
+use crate::{Observation, TypedResult};
 use labrun_lab::Text;
 use labrun_lab::expr;
 use labrun_lab::locale::english;
@@ -33,23 +33,24 @@ pub(crate) fn observation(node: &str, answer: Result<ProxyView, ObserveError>, e
     let url = super::http::url(node, &path, env);
     let output = answer.as_ref().map_or_else(english, print);
     let view = answer.unwrap_or_default();
+    let result = result(&view, |name| deployment.node(name).is_some());
     Observation {
         node: Some(node.to_owned()),
         role: None,
         source: Source::Haproxy { url },
         output,
-        value: value(&view, |name| deployment.node(name).is_some()),
+        value: json!(result),
+        typed: TypedResult::Haproxy(Box::new(result)),
     }
 }
 
 /// The statistics as values for expressions; `is_node` returns whether a server's name is that of a node.
-fn value(view: &ProxyView, is_node: impl Fn(&str) -> bool) -> Value {
-    let result: HaproxyResult = state(view, |server| CheckedServer {
+fn result(view: &ProxyView, is_node: impl Fn(&str) -> bool) -> HaproxyResult {
+    state(view, |server| CheckedServer {
         server: server.clone(),
         node: is_node(&server.name).then(|| server.name.clone()),
         settled: server.is_settled(),
-    });
-    json!(result)
+    })
 }
 
 /// The servers of all entry points, each in the form that `convert` gives it.
@@ -102,9 +103,9 @@ mod tests {
             down: vec!["pg-slave".into()],
             ..ProxyView::default()
         };
-        let value = value(&view, |name| name == "pg-master");
+        let value = json!(result(&view, |name| name == "pg-master"));
         assert_eq!(value["up"], json!(["pg-master"]));
-        assert_eq!((&value["servers"][0]["node"], &value["servers"][1]["node"]), (&json!("pg-master"), &Value::Null));
+        assert_eq!((&value["servers"][0]["node"], &value["servers"][1]["node"]), (&json!("pg-master"), &json!(null)));
         insta::assert_snapshot!(print(&view), @r"
          section  |  server   | status | check | code | sessions
         ----------+-----------+--------+-------+------+----------

@@ -8,8 +8,8 @@ use serde_json::json;
 
 use super::limit::{Limit, TRY_LIMIT};
 use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, Unmet, bounded};
-use crate::Observation;
 use crate::attempt::request::{Prepared, prepare};
+use crate::{Observation, TypedResult};
 use labrun_lab::locale::english;
 use labrun_lab::model::Text;
 use labrun_lab::results::{HttpResult, Response};
@@ -61,6 +61,7 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &CheckEn
             // A secret that is cut in two would not be found later.
             output: bounded(&env.recorder.masked(output(&answer)), MAX_OUTPUT),
             value,
+            typed: TypedResult::Response(Box::new(result.response)),
             node: Some(target.node),
             role: target.role,
             source: Source::Http { method: call.method.clone(), url: call.url(), curl },

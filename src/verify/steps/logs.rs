@@ -7,7 +7,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use serde_json::json;
 
 use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, bounded, target};
-use crate::Observation;
+use crate::{Observation, TypedResult};
 use labrun_deploy::{LogPart, NodeLocation, NodeStatus};
 use labrun_lab::locale::english;
 use labrun_lab::model::LogsStep;
@@ -79,6 +79,7 @@ pub(super) async fn run(step: &LogsStep, env: &CheckEnv<'_>) -> Attempt {
         observation: Observation {
             output: result.lines.join("\n"),
             value: json!(result),
+            typed: TypedResult::Logs(Box::new(result)),
             node: Some(target.node),
             role: target.role,
             source: Source::Logs { path },

@@ -145,9 +145,7 @@ pub async fn attempt(step: &Step, env: &CheckEnv<'_>, limit: &Limit) -> Attempt 
             limit.unless_stopped(env.workloads.stop(name, env.world)).await?
         }
     }?;
-    if let StepAction::Sql(_) = &step.action
-        && let Some(SqlResult { first, error: None, .. }) = seen.observation.result()
-    {
+    if let Some(SqlResult { first, error: None, .. }) = seen.observation.typed.sql_answer() {
         seen.answer = Some(first.as_str().map_or_else(|| first.to_string(), str::to_owned));
     }
     seen.observation.output = evidence::completed(seen.observation.output, step, &seen.observation.value);

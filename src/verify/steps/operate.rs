@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 use super::http::{admitted, output, response_of, unmet, url};
 use super::target::{self, Target};
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, bounded};
-use crate::Observation;
 use crate::terminal::one_line;
+use crate::{Observation, TypedResult};
 use labrun_lab::expr;
 use labrun_lab::model::{OperateStep, Operation, Text};
 use labrun_lab::results::OperateResult;
@@ -55,7 +55,7 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Chec
     admitted(&answer)?;
     let url = url(&target.node, path, env);
     let took_ms = (env.recorder.now_us() - at_us) / 1000;
-    let value = json!(OperateResult {
+    let result = OperateResult {
         response: response_of(&target.node, &answer),
         operation: step.operation.word().to_owned(),
         role: target.role.clone(),
@@ -63,7 +63,7 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Chec
         to: to.map(|to| to.node),
         at: at_us / 1000,
         took_ms,
-    });
+    };
     Ok(ActionResult {
         reply: Reply::Answer,
         answer: None,
@@ -71,7 +71,8 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Chec
         unmet: unmet(step.expect_status, asked, &answer).map(|text| with_reason(text, answer.as_ref().ok()).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
-            value,
+            value: json!(result),
+            typed: TypedResult::Response(Box::new(result.response)),
             node: Some(target.node),
             role: target.role,
             source: Source::Operation {

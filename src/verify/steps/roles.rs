@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble, Unmet};
-use crate::Observation;
 use crate::conditions::words::{expressions, mentions};
 use crate::roles::{self, Answer};
+use crate::{Observation, TypedResult};
 use labrun_lab::expr;
 use labrun_lab::locale::{self, Lang};
 use labrun_lab::model::{RoleGroup, Step};
@@ -47,7 +47,8 @@ pub(super) async fn run(step: &Step, env: &CheckEnv<'_>) -> Attempt {
     let caveat = matches!(in_doubt, Some((_, Answer::Failed(_)))).then_some(Caveat::UnknownRole);
     let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
     let output = locale::within(Lang::En, || roles::print(&answers) + &counts(step, env));
-    let observation = Observation { node: None, role: None, source, output, value: json!(result) };
+    let observation =
+        Observation { node: None, role: None, source, output, value: json!(result), typed: TypedResult::Other };
     Ok(ActionResult { reply: Reply::Answer, answer: None, observation, caveat, unmet })
 }
 

@@ -4,7 +4,7 @@ use futures_util::future::join_all;
 use serde_json::json;
 
 use super::{ActionResult, Attempt, CheckEnv, Reply};
-use crate::Observation;
+use crate::{Observation, TypedResult};
 use labrun_lab::model::SettingStep;
 use labrun_lab::results::{NodeSetting, SettingResult};
 use labrun_lab::{Text, text};
@@ -34,6 +34,7 @@ pub(super) async fn run(step: &SettingStep, env: &CheckEnv<'_>) -> Attempt {
         source: Source::Step { action: "setting".to_owned(), command: Some(command) },
         output: table::table(&["node", step.name.as_str()], &rows).trim_end().to_owned(),
         value: json!(SettingResult { found, unread }),
+        typed: TypedResult::Other,
     };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
 }

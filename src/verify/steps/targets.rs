@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use crate::workload::Judged;
-use crate::{Observation, outages};
+use crate::{Observation, TypedResult, outages};
 use labrun_lab::design::Design;
 use labrun_lab::model::{Targets, TargetsStep};
 use labrun_lab::results::TargetsResult;
@@ -51,6 +51,7 @@ pub(super) async fn run(step: &TargetsStep, env: &CheckEnv<'_>) -> Attempt {
             lost_count: judged.lost_count(),
             missed: missed.iter().map(|text| text.en().to_owned()).collect(),
         }),
+        typed: TypedResult::Other,
     };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
 }

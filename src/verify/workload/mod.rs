@@ -36,7 +36,7 @@ use super::attempt::{ActionResult, Attempt, Reply, StepEnv, Unmet, target};
 use super::recorder::Recorder;
 use super::watch::Pace;
 use super::world::World;
-use super::{Cancel, Canceller, Observation, Trouble, cancellation};
+use super::{Cancel, Canceller, Observation, Trouble, TypedResult, cancellation};
 use labrun_lab::model::{HttpStep, WorkloadStart};
 use labrun_lab::results::{StartedRequests, StartedWorkload};
 use labrun_lab::{Text, text};
@@ -151,7 +151,7 @@ impl Workloads {
             reply: Reply::Answer,
             answer: None,
             caveat: None,
-            observation: Observation { node, role, source, output, value },
+            observation: Observation { node, role, source, output, value, typed: TypedResult::Other },
             unmet: None,
         })
     }
@@ -345,13 +345,14 @@ impl Workloads {
             record.stalled_ms(),
         );
         let cut_short = workload.cut_short;
+        let typed = TypedResult::StoppedWorkload(Box::new(result.clone()));
         workload.judged = Some(Judged { name: name.to_owned(), fact: None, judgement, result, fault_us, cut_short });
         let source = Source::Workload { name: name.to_owned() };
         Ok(ActionResult {
             reply: Reply::Answer,
             answer: None,
             caveat: None,
-            observation: Observation { node: None, role: None, source, output, value },
+            observation: Observation { node: None, role: None, source, output, value, typed },
             unmet: None,
         })
     }

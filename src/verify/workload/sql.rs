@@ -16,7 +16,7 @@ use super::{TABLE_LIMIT, Workloads, give_up, shown};
 use crate::attempt::target::writable;
 use crate::attempt::{ActionResult, Attempt, Reply, StepEnv, target};
 use crate::world::{Dial, World};
-use crate::{Cancel, Observation, Trouble};
+use crate::{Cancel, Observation, Trouble, TypedResult};
 use labrun_lab::model::WorkloadStart;
 use labrun_lab::results::{StartedSql, StartedWorkload};
 use labrun_lab::{Text, expr, text};
@@ -97,7 +97,7 @@ impl Workloads {
         })?;
 
         let source = Source::Workload { name: start.name.clone() };
-        let observation = Observation { node: None, role: None, source, output, value };
+        let observation = Observation { node: None, role: None, source, output, value, typed: TypedResult::Other };
         Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
     }
 }

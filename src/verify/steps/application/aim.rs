@@ -9,9 +9,9 @@ use super::request::REQUEST_LIMIT;
 use super::stored;
 use super::trial::Trial;
 use super::tried::Tried;
-use crate::Observation;
 use crate::steps::harness::{Aim, OwnClients};
 use crate::steps::{Trouble, evidence};
+use crate::{Observation, TypedResult};
 use labrun_lab::model::{ApplicationFault, FaultKind, FaultStep};
 use labrun_lab::results::application::Case;
 use labrun_lab::{Text, text};
@@ -158,6 +158,7 @@ impl Trial<'_> {
             source: Source::Step { action: "commits".to_owned(), command: Some(command) },
             output: format!("sessions in COMMIT: {}\n{}", names.len(), names.join("\n")).trim_end().to_owned(),
             value: serde_json::json!({"count": names.len()}),
+            typed: TypedResult::Other,
         };
         case.facts.push(self.harness.observed(began_ms, observation));
         names

@@ -7,9 +7,9 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::listeners::woken_pids;
-use crate::Observation;
 use crate::steps::harness::Harness;
 use crate::steps::{Trouble, target};
+use crate::{Observation, TypedResult};
 use labrun_lab::text;
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::sql::Login;
@@ -165,5 +165,6 @@ fn observation(before: &Holdings, after: &Holdings) -> Observation {
         source: Source::Step { action: "locks".to_owned(), command: None },
         output: table::table(&["fault", "node", "pid", "application", "has"], &rows).trim_end().to_owned(),
         value: json!({"before": before.count(), "after": after.count()}),
+        typed: TypedResult::Other,
     }
 }

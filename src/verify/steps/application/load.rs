@@ -10,8 +10,8 @@ use tokio::time::MissedTickBehavior;
 
 use super::answer::{Answer, Refusal};
 use super::request::Request;
-use crate::Observation;
 use crate::steps::{CheckEnv, Trouble};
+use crate::{Observation, TypedResult};
 use labrun_lab::Text;
 use labrun_observe::table;
 use labrun_record::application::Rows;
@@ -224,6 +224,7 @@ impl<'a> Load<'a> {
                 requests.len()
             ),
             value: json!({"requests": requests.len(), "acked": acked}),
+            typed: TypedResult::Other,
         }
     }
 

@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::json;
 
-use crate::Observation;
 use crate::steps::{CheckEnv, Trouble, target};
+use crate::{Observation, TypedResult};
 use labrun_lab::model::ApplicationOptions;
 use labrun_lab::text;
 use labrun_observe::sql::Login;
@@ -57,7 +57,14 @@ pub(super) fn observation(ids: &Range<u64>, observed: &Observed, options: &Appli
         found.duplicated
     );
     let source = Source::Step { action: "stored".to_owned(), command: None };
-    Observation { node: None, role: None, source, output, value: json!({"rows": stored.len()}) }
+    Observation {
+        node: None,
+        role: None,
+        source,
+        output,
+        value: json!({"rows": stored.len()}),
+        typed: TypedResult::Other,
+    }
 }
 
 /// The first column of the user's query, of any type. Other values than numbers are not labrun's, and become NULL.

@@ -9,9 +9,9 @@ use serde_json::json;
 
 use super::trial::Trial;
 use super::tried::Tried;
-use crate::Observation;
 use crate::steps::Trouble;
 use crate::steps::harness::Aim;
+use crate::{Observation, TypedResult};
 use labrun_lab::text;
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_record::Source;
@@ -44,6 +44,7 @@ impl Trial<'_> {
                 "sessions ended while idle in a transaction: {ended}\ndifferent statements before these ends: {statements}"
             ),
             value: json!({"ended": ended, "statements": statements}),
+            typed: TypedResult::Other,
         };
         tried.case.facts.push(self.harness.observed(began_ms, observation));
 

@@ -10,7 +10,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use self::plan::plan;
 use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble};
-use crate::Observation;
+use crate::attempt::lost_result;
+use crate::{Observation, TypedResult};
 use labrun_lab::model::{ChaosStep, FaultKind, FaultStep, Lang, Span};
 use labrun_lab::results::{ChaosResult, FaultResult, InjectedFault, PlannedFault, SkippedFault};
 use labrun_record::Source;
@@ -49,6 +50,7 @@ pub async fn run(step: &ChaosStep, env: &CheckEnv<'_>) -> Attempt {
     }
     let output = format!("seed {seed}: {} faults planned\n{}", planned.len(), results.lines.join("\n"));
     let count = results.injected.len();
+    let result = ChaosResult { seed, plan: planned, injected: results.injected, skipped: results.skipped, count };
     Ok(ActionResult {
         reply: Reply::Answer,
         answer: None,
@@ -58,13 +60,8 @@ pub async fn run(step: &ChaosStep, env: &CheckEnv<'_>) -> Attempt {
             role: None,
             source: Source::Fault { fault: "chaos".to_owned(), command: format!("chaos with seed {seed}") },
             output,
-            value: json!(ChaosResult {
-                seed,
-                plan: planned,
-                injected: results.injected,
-                skipped: results.skipped,
-                count
-            }),
+            value: json!(result),
+            typed: TypedResult::Chaos(Box::new(result)),
         },
         unmet: None,
     })
@@ -99,7 +96,8 @@ async fn hold(
     results: &mut Results,
     env: &CheckEnv<'_>,
 ) -> Result<(), Trouble> {
-    let FaultResult { node, nodes, to, at, .. } = seen.observation.result().unwrap_or_default();
+    let TypedResult::Fault(fault) = &seen.observation.typed else { return Err(Trouble::Infra(lost_result())) };
+    let FaultResult { node, nodes, to, at, .. } = FaultResult::clone(fault);
     sleep(Duration::from_millis(one.hold_ms)).await;
     if !one.kind.is_start() {
         let heal = FaultStep::on_nodes(FaultKind::Heal, &[node]);

@@ -11,10 +11,10 @@ use serde_json::json;
 
 use self::judge::{Design, Seen};
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, target};
-use crate::Observation;
 use crate::workload::identity::Identities;
 use crate::workload::statement;
 use crate::world::World;
+use crate::{Observation, TypedResult};
 use labrun_lab::design::routes::{Route, Routes};
 use labrun_lab::model::EntryPointsStep;
 use labrun_lab::results::{EntryPointsResult, TestedEntryPoint};
@@ -58,6 +58,7 @@ pub(super) async fn run(env: &CheckEnv<'_>) -> Attempt {
         source: Source::Step { action: "entry_points".to_owned(), command: Some(command) },
         output: table::table(&["entry point", "reached", "result"], &rows).trim_end().to_owned(),
         value: json!(EntryPointsResult { tested: values, failed, untested }),
+        typed: TypedResult::Other,
     };
     let unmet = problems.into_iter().reduce(|all, next| texts::and(all, "; ", &next)).map(Into::into);
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })

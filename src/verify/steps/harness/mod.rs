@@ -21,9 +21,9 @@ use serde_json::json;
 pub(super) use self::own_clients::{OwnClients, OwnWrites};
 pub(super) use self::wait::alongside;
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
-use crate::Observation;
 use crate::deadlines::{allowed, millis};
 use crate::workload::{GIVE_UP, TableUse};
+use crate::{Observation, TypedResult};
 use labrun_lab::design::Design;
 use labrun_lab::design::routes::Goal;
 use labrun_lab::model::{Budget, Deadline, FaultKind, FaultStep, Lang};
@@ -152,6 +152,7 @@ pub(super) fn conclude(action: &str, result: &impl Serialize, table: &Table, ass
         source: Source::Step { action: action.to_owned(), command: None },
         output: table.plain_text(Lang::En).trim_end().to_owned(),
         value: json!(result),
+        typed: TypedResult::Other,
     };
     ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None }
 }

@@ -7,10 +7,10 @@ use serde_json::json;
 
 use super::Harness;
 use super::outside::Outside;
-use crate::Observation;
 use crate::steps::{Trouble, target};
 use crate::workload::{Judged, KeptSession, Outsiders, PathCounts, stored_ids};
 use crate::world::Dial;
+use crate::{Observation, TypedResult};
 use labrun_lab::model::WorkloadStart;
 use labrun_lab::{Text, text};
 use labrun_record::Source;
@@ -77,6 +77,7 @@ impl Harness<'_> {
             source: Source::Step { action: "stored".to_owned(), command: None },
             output: format!("rows in {} after the last case: {}", self.table, ids.len()),
             value: json!({"rows": ids.len()}),
+            typed: TypedResult::Other,
         };
         Ok(FinalRows { fact: self.observed(began_ms, observation), ids })
     }

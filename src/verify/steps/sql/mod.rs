@@ -22,8 +22,8 @@ use self::task::TaskStep;
 pub(crate) use self::waiting::abandon;
 use super::limit::Limit;
 use super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
-use crate::Observation;
 use crate::conditions::words::mentions;
+use crate::{Observation, TypedResult};
 use labrun_homework::rows::typed_rows;
 use labrun_lab::locale::english;
 use labrun_lab::model::{SqlStep, Step, Text};
@@ -78,7 +78,9 @@ pub(super) async fn run(
     }
     let mut observation = ending.observation(&request, stage, shows_notices);
     if step.file.is_some() {
-        observation.value = json!(Results::default().with_answer(ending.result(&request), true));
+        let result = Results::default().with_answer(ending.result(&request), true);
+        observation.value = json!(result);
+        observation.typed = TypedResult::SqlFile(Box::new(result));
     }
     Ok(ActionResult { answer: None, caveat, observation, unmet, reply: ending.reply() })
 }
@@ -110,7 +112,8 @@ impl Ending {
         };
         let output = with_notices(output, &self.remarks, shows_notices);
         let stage = if matches!(self.answer, Err(Failure::NotSent(_))) { SqlStage::NotSent } else { stage };
-        request.observation(stage, &output, json!(self.result(request)))
+        let result = self.result(request);
+        request.observation(stage, &output, json!(result), TypedResult::Sql(Box::new(result)))
     }
 
     fn result(&self, request: &Request) -> SqlResult {

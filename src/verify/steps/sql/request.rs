@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::super::target::{self, Target};
 use super::super::{CheckEnv, Trouble, bounded};
-use crate::Observation;
+use crate::{Observation, TypedResult};
 use labrun_homework::script::Script;
 use labrun_homework::unread;
 use labrun_lab::model::{Action, SqlStep};
@@ -88,7 +88,7 @@ impl Request {
         Ok(Request { statement, file, on: step.on.clone(), target, at, via, session: step.session.clone(), login })
     }
 
-    pub(super) fn observation(&self, stage: SqlStage, output: &str, value: Value) -> Observation {
+    pub(super) fn observation(&self, stage: SqlStage, output: &str, value: Value, typed: TypedResult) -> Observation {
         let Login { database, user, password } = self.login.clone();
         let client =
             SqlClient { session: self.session.clone(), database, user, has_password: password.is_some(), stage };
@@ -97,6 +97,7 @@ impl Request {
         Observation {
             output: bounded(output, MAX_OUTPUT),
             value,
+            typed,
             node: Some(self.target.node.clone()),
             role: self.target.role.clone(),
             source: Source::Sql { statement, via: self.via.clone(), client },

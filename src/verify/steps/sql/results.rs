@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::super::{ActionResult, Reply, Unmet, bounded};
 use super::send::{Failure, KEPT, MAX_MESSAGE};
 use super::{Request, result, unmet, with_notices};
+use crate::TypedResult;
 use labrun_homework::rows::typed_rows;
 use labrun_homework::script::Statement;
 use labrun_lab::model::SqlStep;
@@ -312,7 +313,12 @@ impl Results {
     pub(super) fn of_step(&self, step: &SqlStep, asked: &BTreeSet<String>, request: &Request) -> ActionResult {
         let result = self.result(&request.target.node, true);
         ActionResult {
-            observation: request.observation(SqlStage::Whole, &self.output(), json!(result)),
+            observation: request.observation(
+                SqlStage::Whole,
+                &self.output(),
+                json!(result),
+                TypedResult::SqlFile(Box::new(result)),
+            ),
             unmet: self.unmet(step, asked).map(Unmet::from),
             caveat: self.interruption.as_ref().and_then(|failure| failure.caveat(step, &request.statement)),
             answer: None,

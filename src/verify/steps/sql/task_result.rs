@@ -1,6 +1,7 @@
 //! The result of a step with a model. It stores only what belongs to its task, so that a run grows with the number of
 //! tasks, and not with its square.
 
+use crate::TypedResult;
 use crate::conditions::words::expressions;
 use labrun_homework::answers::Answer;
 use labrun_homework::nearest::introduced;
@@ -110,7 +111,8 @@ impl TaskResult<'_> {
             Some(answer) => shown(&answer.query),
             None => String::new(),
         };
-        let mut observation = request.observation(SqlStage::Whole, &output, json!(result));
+        let mut observation =
+            request.observation(SqlStage::Whole, &output, json!(result), TypedResult::SqlFile(Box::new(result)));
         if !self.is_read()
             && let Source::Sql { statement, .. } = &mut observation.source
         {

@@ -12,6 +12,7 @@ use super::super::{ActionResult, Attempt, CheckEnv, Reply, Trouble, Unmet};
 use super::send::{Failure, KEPT, open};
 use super::{Ending, Request, notices, with_notices};
 use crate::Recorder;
+use crate::TypedResult;
 use crate::world::Session;
 use labrun_lab::model::SqlStep;
 use labrun_lab::results::{BlockedResult, Partial};
@@ -57,8 +58,12 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &CheckEnv<'_
         node: request.target.node.clone(),
         partial,
     };
-    let observation =
-        request.observation(SqlStage::Blocked, &with_notices(output, &remarks, shows_notices), json!(result));
+    let observation = request.observation(
+        SqlStage::Blocked,
+        &with_notices(output, &remarks, shows_notices),
+        json!(result),
+        TypedResult::SqlBlocked,
+    );
     env.sessions.leave(Waiting { step: env.scope_name.to_owned(), request, session, running, blocked_by }, wait.server);
     Ok(ActionResult { answer: None, observation, unmet: None, caveat: None, reply: Reply::Answer })
 }
@@ -107,7 +112,7 @@ fn ending(outcome: Outcome, session: &dyn Session, limit: &Limit) -> Ending {
 pub(crate) async fn abandon(sessions: &KeptSessions, recorder: &Recorder, name: &str) {
     while let Some(Waiting { request, session, running, .. }) = sessions.take_last_in_queue() {
         let began_ms = recorder.now_ms();
-        let given_up = |words: &str| request.observation(SqlStage::Abandoned, words, json!({}));
+        let given_up = |words: &str| request.observation(SqlStage::Abandoned, words, json!({}), TypedResult::Other);
         let observation = match running.end(ready(())).await {
             Ok(answer) => {
                 let ending = Ending { answer: answer.map_err(Failure::Sent), remarks: session.remarks() };

@@ -8,9 +8,9 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::Trial;
-use crate::Observation;
 use crate::deadlines::millis;
 use crate::world::Dial;
+use crate::{Observation, TypedResult};
 use labrun_lab::design::routes::Route;
 use labrun_lab::results::survival::{Case, Outcome, Reads};
 use labrun_lab::results::{EntryPointsResult, TestedEntryPoint};
@@ -162,5 +162,6 @@ fn observation(results: &[(&Reader<'_>, Reads)]) -> Observation {
             .trim_end()
             .to_owned(),
         value: json!(EntryPointsResult { tested, ..EntryPointsResult::default() }),
+        typed: TypedResult::Other,
     }
 }

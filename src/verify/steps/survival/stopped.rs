@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use serde_json::json;
 
 use super::Trial;
-use crate::Observation;
 use crate::steps::{Trouble, cluster, evidence};
+use crate::{Observation, TypedResult};
 use labrun_deploy::Concern;
 use labrun_lab::locale::english;
 use labrun_lab::results::survival::Case;
@@ -93,7 +93,7 @@ impl Trial<'_> {
             command: Some(evidence::query_on_each(addresses, TEST_WRITE)),
         };
         let output = errors.en().to_owned();
-        let tried = Observation { node: None, role: None, source, output, value: json!({}) };
+        let tried = Observation { node: None, role: None, source, output, value: json!({}), typed: TypedResult::Other };
         let view = self.env.world.cluster().await;
         let facts = vec![
             recorder.observed(scope, began_ms, tried),

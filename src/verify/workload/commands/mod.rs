@@ -17,7 +17,7 @@ use crate::attempt::limit::no_answer;
 use crate::attempt::output::failure;
 use crate::attempt::{ActionResult, Attempt, Reply, StepEnv, target};
 use crate::world::World;
-use crate::{Observation, Trouble, watch};
+use crate::{Observation, Trouble, TypedResult, watch};
 use labrun_deploy::{Backend, ProgramEnd, Shell};
 use labrun_lab::expr::{self, ExprError};
 use labrun_lab::model::{WorkloadCommands, WorkloadStart};
@@ -88,7 +88,7 @@ impl Workloads {
         })?;
         self.lock().entry(start.name.clone()).and_modify(|workload| workload.commands = Some(commands));
         let source = Source::Workload { name: start.name.clone() };
-        let observation = Observation { node: Some(on), role: None, source, output, value };
+        let observation = Observation { node: Some(on), role: None, source, output, value, typed: TypedResult::Other };
         Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
     }
 }

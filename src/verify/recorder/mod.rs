@@ -3,19 +3,20 @@
 //! Everything that a run does and observes is published here. The terminal, the run store and the JSON output are
 //! independent [`Consumer`]s. The recorder also collects the facts and role changes for the run's result.
 
+mod observation;
+
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use serde::de::DeserializeOwned;
-use serde_json::Value;
 use tokio::time::Instant;
 
+pub use self::observation::{Observation, TypedResult};
 use super::{Cancel, Canceller, cancellation};
 use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_record::run::RoleChange;
 use labrun_record::secrets::{Secrets, mask_by_keys};
-use labrun_record::{Event, Fact, Source, Stamped, Transcript, texts};
+use labrun_record::{Event, Fact, Stamped, Transcript, texts};
 use labrun_topology::secrets::PrivateWords;
 
 /// Receives every event, in order.
@@ -23,28 +24,6 @@ pub trait Consumer: Send {
     /// Handles an event. An error, such as a full disk, ends the run as an infrastructure error; consumers whose output
     /// is not essential return none.
     fn receive(&mut self, event: &Stamped) -> io::Result<()>;
-}
-
-/// An observation that is not yet recorded as a fact.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Observation {
-    /// The node that was queried, if it was a single one.
-    pub node: Option<String>,
-    /// The role of the node at that time, if known.
-    pub role: Option<String>,
-    /// The source of the observation.
-    pub source: Source,
-    /// The output, as a terminal would show it.
-    pub output: String,
-    /// The same as data: an object whose fields expressions can use.
-    pub value: Value,
-}
-
-impl Observation {
-    /// Its value, for a caller that knows the kind of its step.
-    pub fn result<T: DeserializeOwned>(&self) -> Option<T> {
-        T::deserialize(&self.value).ok()
-    }
 }
 
 /// Records the events of a run with one clock and in one order.
@@ -231,6 +210,7 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+    use labrun_record::Source;
     use std::sync::Arc;
 
     use serde_json::json;
@@ -264,8 +244,14 @@ mod tests {
     fn events_and_facts_are_numbered_without_gaps() {
         let received = Received::default();
         let recorder = Recorder::new(vec![Box::new(received.clone())]);
-        let seen =
-            Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value: json!({}) };
+        let seen = Observation {
+            node: None,
+            role: None,
+            source: Source::Cluster,
+            output: String::new(),
+            value: json!({}),
+            typed: TypedResult::Other,
+        };
         assert_eq!(recorder.observed("a/b/c", 0, seen.clone()), "F1");
         assert_eq!(recorder.observed("a/b/c", 0, seen), "F2");
         recorder.publish(finished());
