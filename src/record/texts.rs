@@ -27,9 +27,15 @@ pub fn time(ms: u64, lang: Lang) -> String {
 
 /// The exact time with its unit: `30 s`, `0.5 s`.
 pub fn exact_seconds(ms: u64) -> String {
+    exact_time(ms, Lang::En)
+}
+
+/// The exact time with its unit in a language: `0.5 s`, `0,5 с`.
+pub fn exact_time(ms: u64, lang: Lang) -> String {
+    let (point, unit) = if lang == Lang::Ru { (',', 'с') } else { ('.', 's') };
     match ms % 1000 {
-        0 => format!("{} s", ms / 1000),
-        rest => format!("{}.{} s", ms / 1000, format!("{rest:03}").trim_end_matches('0')),
+        0 => format!("{} {unit}", ms / 1000),
+        rest => format!("{}{point}{} {unit}", ms / 1000, format!("{rest:03}").trim_end_matches('0')),
     }
 }
 
@@ -69,30 +75,26 @@ fn capitalized(text: &str) -> String {
 }
 
 /// When a condition for the whole time became false.
-pub fn broke_after(ms: u64, allowed: &str) -> Text {
-    let seconds = seconds(ms);
+pub fn broke_after(ms: u64, allowed: &Text) -> Text {
     Text::new(
-        with_local_times(&format!("(через {seconds} s от начала; должно выполняться {allowed})"), Lang::Ru),
-        format!("(after {seconds} s; it must be true for {allowed})"),
+        format!("(через {} от начала; должно выполняться {})", time(ms, Lang::Ru), allowed.get(Lang::Ru)),
+        format!("(after {}; it must be true for {})", time(ms, Lang::En), allowed.en()),
     )
 }
 
 /// A condition that was true at the end, but not long enough without interruption.
-pub fn unstable(allowed: &str) -> Text {
-    Text::new(
-        format!("условие выполнялось, но не {} без перерыва", with_local_times(allowed, Lang::Ru)),
-        format!("it was true, but not for {allowed} without interruption"),
+pub fn unstable(allowed: &Text) -> Text {
+    text!(
+        "условие выполнялось, но не {allowed} без перерыва",
+        "it was true, but not for {allowed} without interruption"
     )
 }
 
 /// Too few observations for a statement about a period.
-pub fn too_few_observations(count: usize, allowed: &str) -> Text {
-    Text::new(
-        format!(
-            "{NOTHING_PROVED_RU}за {} сделано слишком мало наблюдений: {count}",
-            with_local_times(allowed, Lang::Ru)
-        ),
-        format!("{NOTHING_PROVED}only {count} observations were possible in {allowed}"),
+pub fn too_few_observations(count: usize, allowed: &Text) -> Text {
+    text!(
+        "{NOTHING_PROVED_RU}за {allowed} сделано слишком мало наблюдений: {count}",
+        "{NOTHING_PROVED}only {count} observations were possible in {allowed}"
     )
 }
 
@@ -112,13 +114,10 @@ pub fn infra(why: impl Display) -> Text {
 }
 
 /// How long a step waited, and its limit.
-pub fn waited(ms: u64, derivation: &str) -> Text {
-    let seconds = seconds(ms);
-    // The other terms are names of settings.
-    let in_russian = derivation.replace("start ", "запуск ").replace("assumed:", "значения предположены:");
+pub fn waited(ms: u64, derivation: &Text) -> Text {
     Text::new(
-        with_local_times(&format!("(за {seconds} s; предел: {in_russian})"), Lang::Ru),
-        format!("(after {seconds} s; limit: {derivation})"),
+        format!("(за {}; предел: {})", time(ms, Lang::Ru), derivation.get(Lang::Ru)),
+        format!("(after {}; limit: {})", time(ms, Lang::En), derivation.en()),
     )
 }
 
@@ -226,13 +225,6 @@ mod tests {
         let text = "2 × loop_wait 0.5 s + 3 standbys = 1 s; s";
         assert_eq!(with_local_times(text, Lang::Ru), "2 × loop_wait 0,5 с + 3 standbys = 1 с; s");
         assert_eq!(with_local_times(text, Lang::En), text);
-    }
-
-    #[test]
-    fn a_limit_has_only_the_names_of_settings_in_english() {
-        let text = waited(1_500, "start 30 s + ttl 20 s = 50 s; assumed: ttl");
-        let expected = "(за 1,5 с; предел: запуск 30 с + ttl 20 с = 50 с; значения предположены: ttl)";
-        assert_eq!(text.get(Lang::Ru), expected);
     }
 
     #[test]

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use labrun_lab::locale;
-use labrun_lab::model::{Budget, Deadline};
-use labrun_record::texts::{self, exact_seconds};
+use labrun_lab::model::{Budget, Deadline, Lang, Text};
+use labrun_record::texts::{self, exact_time};
 use labrun_topology::Timing;
 
 /// HAProxy's `timeout check` if the topology does not set it.
@@ -18,6 +18,8 @@ const WAL_RETRY_MS: u64 = 5_000;
 const COPY_MS: u64 = 30_000;
 /// How long starting a node's programs may take.
 const START_MS: u64 = 30_000;
+/// The name of that term. The other terms have the names of settings and programs, which are not translated.
+const START: &str = "start";
 
 /// A time limit with its derivation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,13 +27,15 @@ pub struct Allowed {
     /// The time.
     pub time: Duration,
     /// How it was derived: `ttl 30 s + loop_wait 10 s + 2 × retry_timeout 10 s = 60 s`.
-    pub derivation: String,
+    pub derivation: Text,
 }
 
 /// The time limit of `deadline` on a topology with these settings.
 pub fn allowed(deadline: Deadline, timing: &Timing) -> Allowed {
     match deadline {
-        Deadline::Fixed(span) => Allowed { time: span.0, derivation: exact_seconds(millis(span.0)) },
+        Deadline::Fixed(span) => {
+            Allowed { time: span.0, derivation: Text::each(|lang| exact_time(millis(span.0), lang)) }
+        }
         Deadline::Budget(budget) => sum(terms(budget, timing), timing),
     }
 }
@@ -52,7 +56,7 @@ fn terms(budget: Budget, timing: &Timing) -> Vec<Term> {
     let checks = Term(u64::from(slower), each, check_timeout(timing));
     match budget {
         // Without agents, nothing happens by itself: a step promotes a standby, or starts the old leader again.
-        Budget::Failover if !timing.has_agents() => vec![Term(1, "start", START_MS)],
+        Budget::Failover if !timing.has_agents() => vec![Term(1, START, START_MS)],
         // The lease expires, a candidate notices this after at most one loop_wait, and the election and the promotion
         // may each need a retry.
         Budget::Failover => vec![ttl, loops(1), retries],
@@ -67,7 +71,7 @@ fn terms(budget: Budget, timing: &Timing) -> Vec<Term> {
         Budget::Replication => vec![loops(1), Term(1, "wal_retrieve_retry_interval", WAL_RETRY_MS)],
         // Programs start, one node bootstraps and the others copy it, the standby is confirmed, and HAProxy detects the
         // leader.
-        Budget::Ready => vec![Term(1, "start", START_MS), Term(1, "pg_basebackup", COPY_MS), loops(2), proxy, checks],
+        Budget::Ready => vec![Term(1, START, START_MS), Term(1, "pg_basebackup", COPY_MS), loops(2), proxy, checks],
     }
 }
 
@@ -82,22 +86,29 @@ fn sum(mut terms: Vec<Term>, timing: &Timing) -> Allowed {
     let names = || terms.iter().flat_map(|Term(_, name, _)| name.split(" × "));
     let assumed = timing.assumed.iter().map(String::as_str).filter(|assumed| names().any(|name| name == *assumed));
     let assumed: Vec<&str> = assumed.collect();
-    let note = if assumed.is_empty() { String::new() } else { format!("; assumed: {}", assumed.join(", ")) };
     let total: u64 = terms.iter().map(|Term(count, _, ms)| count * ms).sum();
-    let words: Vec<String> = terms.iter().map(Term::words).collect();
-    Allowed {
-        time: Duration::from_millis(total),
-        derivation: format!("{} = {}{note}", words.join(" + "), exact_seconds(total)),
-    }
+
+    let derivation = Text::each(|lang| {
+        let words: Vec<String> = terms.iter().map(|term| term.words(lang)).collect();
+        let sum = format!("{} = {}", words.join(" + "), exact_time(total, lang));
+        match lang {
+            _ if assumed.is_empty() => sum,
+            Lang::Ru => format!("{sum}; значения предположены: {}", assumed.join(", ")),
+            Lang::En => format!("{sum}; assumed: {}", assumed.join(", ")),
+        }
+    });
+    Allowed { time: Duration::from_millis(total), derivation }
 }
 
 impl Term {
-    fn words(&self) -> String {
-        let Term(count, name, ms) = self;
+    fn words(&self, lang: Lang) -> String {
+        let Term(count, name, ms) = *self;
+        let name = if name == START && lang == Lang::Ru { "запуск" } else { name };
+        let time = exact_time(ms, lang);
         match (name.split_once(" × "), count) {
-            (Some((times, what)), _) => format!("{times} {count} × {what} {}", exact_seconds(*ms)),
-            (None, 1) => format!("{name} {}", exact_seconds(*ms)),
-            (None, _) => format!("{count} × {name} {}", exact_seconds(*ms)),
+            (Some((times, what)), _) => format!("{times} {count} × {what} {time}"),
+            (None, 1) => format!("{name} {time}"),
+            (None, _) => format!("{count} × {name} {time}"),
         }
     }
 }
@@ -133,7 +144,7 @@ mod tests {
 
     fn derived(budget: Budget) -> (u64, String) {
         let allowed = allowed(Deadline::Budget(budget), &reference());
-        (millis(allowed.time), allowed.derivation)
+        (millis(allowed.time), allowed.derivation.en().to_owned())
     }
 
     #[test]
@@ -145,6 +156,21 @@ mod tests {
                 assert!(allowed(Deadline::Budget(budget), timing).time >= Duration::from_secs(5), "{budget:?}");
             }
         }
+    }
+
+    #[test]
+    fn a_russian_limit_has_only_the_names_of_settings_in_english() {
+        let timing = Timing {
+            inter_ms: 0,
+            loop_wait_ms: 500,
+            assumed: vec!["loop_wait".to_owned()],
+            fall: 0,
+            rise: 0,
+            ..reference()
+        };
+        let text = texts::waited(1_500, &allowed(Deadline::Budget(Budget::Ready), &timing).derivation);
+        let sum = "запуск 30 с + pg_basebackup 30 с + 2 × loop_wait 0,5 с = 61 с";
+        assert_eq!(text.get(Lang::Ru), format!("(за 1,5 с; предел: {sum}; значения предположены: loop_wait)"));
     }
 
     #[test]
@@ -185,13 +211,13 @@ mod tests {
         timing.rise = 5;
         timing.other.insert("timeout_check_ms".to_owned(), "500".to_owned());
         let allowed = allowed(Deadline::Budget(Budget::Proxy), &timing);
-        assert_eq!(allowed.derivation, "rise 5 × inter 3 s + rise 5 × timeout check 0.5 s = 17.5 s");
+        assert_eq!(allowed.derivation.en(), "rise 5 × inter 3 s + rise 5 × timeout check 0.5 s = 17.5 s");
     }
 
     #[test]
     fn without_agents_no_budget_names_their_settings() {
         let timing = Timing { ttl_ms: 0, loop_wait_ms: 0, retry_timeout_ms: 0, ..reference() };
-        let derivation = |budget| allowed(Deadline::Budget(budget), &timing).derivation;
+        let derivation = |budget| allowed(Deadline::Budget(budget), &timing).derivation.en().to_owned();
         assert_eq!(derivation(Budget::Failover), "start 30 s = 30 s");
         assert_eq!(derivation(Budget::Rejoin), "pg_rewind | pg_basebackup 30 s = 30 s");
     }
@@ -199,13 +225,13 @@ mod tests {
     #[test]
     fn a_fixed_deadline_is_used_unchanged() {
         let allowed = allowed(Deadline::Fixed(Span(Duration::from_millis(2500))), &reference());
-        assert_eq!((millis(allowed.time), allowed.derivation.as_str()), (2500, "2.5 s"));
+        assert_eq!((millis(allowed.time), allowed.derivation.en()), (2500, "2.5 s"));
     }
 
     #[test]
     fn a_derivation_names_the_settings_that_are_only_assumed() {
         let timing = Timing { assumed: ["ttl", "inter", "rise"].map(str::to_owned).to_vec(), ..reference() };
-        let derivation = |budget| allowed(Deadline::Budget(budget), &timing).derivation;
+        let derivation = |budget| allowed(Deadline::Budget(budget), &timing).derivation.en().to_owned();
         assert!(derivation(Budget::Proxy).ends_with("= 24 s; assumed: inter"), "{}", derivation(Budget::Proxy));
         assert!(!derivation(Budget::Replication).contains("assumed"));
     }
@@ -213,7 +239,7 @@ mod tests {
     #[test]
     fn a_derivation_has_no_health_checks_without_haproxy() {
         let timing = Timing { inter_ms: 0, fall: 0, rise: 0, ..reference() };
-        let derivation = allowed(Deadline::Budget(Budget::Ready), &timing).derivation;
+        let derivation = allowed(Deadline::Budget(Budget::Ready), &timing).derivation.en().to_owned();
         assert_eq!(derivation, "start 30 s + pg_basebackup 30 s + 2 × loop_wait 10 s = 80 s");
     }
 }

@@ -9,7 +9,6 @@ use super::tolerance::services_staying_down;
 use super::{BrokenRule, Case, Downtime, Finding, FindingKind, Holdings, Rows};
 use crate::history::losses::losses;
 use crate::history::{Op, most_frequent_error};
-use crate::outage::clients::NO_ANSWER;
 use crate::outage::targets::line_for_lost_writes;
 
 /// The ids that a message names.
@@ -269,7 +268,7 @@ fn not_back(fault: ApplicationFault, observed: &Observed, back_us: u64) -> Findi
         return Finding::new(FindingKind::StaysOnStandby, text!("{sessions}: {failures}"));
     }
 
-    if error.contains(NO_ANSWER) {
+    if recent.iter().any(|request| request.outcome.is_unanswered() && request.outcome.error() == Some(error)) {
         let seen = match fault {
             ApplicationFault::Partition => text!(
                 "приложение {node} перестало отвечать, когда замолчал прежний лидер: {failures}",

@@ -4,14 +4,14 @@ use labrun_lab::model::{ApplicationFault, Targets};
 
 use super::*;
 use crate::history::hand::{acked, unknown};
-use crate::history::{Op, Outcome};
+use crate::history::{ErrorKind, Op, Outcome};
 
 fn success(id: u64, sent_ms: u64) -> Op {
     acked(id, "http", sent_ms, sent_ms + 5, "", 1)
 }
 
 fn failure(id: u64, sent_ms: u64, why: &str) -> Op {
-    Op { outcome: Outcome::Indeterminate { why: why.to_owned() }, ..unknown(id, "http", sent_ms, sent_ms + 5) }
+    Op { outcome: Outcome::unknown(why), ..unknown(id, "http", sent_ms, sent_ms + 5) }
 }
 
 /// The cluster is back after one second, and loses nothing.
@@ -45,9 +45,13 @@ fn an_application_that_is_not_back_gets_the_finding_that_was_seen() {
     let failing = |why: &str| observed(vec![failure(1, 2_000, why)], &[]);
     let on_standby =
         |why: &str, had_readers| Observed { on_standbys: vec![("a".into(), 3)], had_readers, ..failing(why) };
+    let outcome = Outcome::Indeterminate { why: "too late".to_owned(), kind: ErrorKind::NoAnswer };
+    let hanging = observed(vec![Op { outcome, ..failure(1, 2_000, "") }], &[]);
     for (observed, kind) in [
         (failing("status 500"), FindingKind::KeepsFailing),
-        (failing("no answer within 5 s"), FindingKind::Hangs),
+        (hanging, FindingKind::Hangs),
+        // These words are the application's own.
+        (failing("status 504: no answer within 5 s"), FindingKind::KeepsFailing),
         (on_standby("status 500", false), FindingKind::StaysOnStandby),
         (on_standby("status 500", true), FindingKind::KeepsFailing),
         (on_standby("status 500: in a read-only transaction", true), FindingKind::StaysOnStandby),

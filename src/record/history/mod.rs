@@ -56,12 +56,35 @@ pub enum Outcome {
         sqlstate: String,
         /// The error message.
         error: String,
+        /// What kind of error it is.
+        #[serde(default, skip_serializing_if = "ErrorKind::is_other")]
+        kind: ErrorKind,
     },
     /// It may or may not have taken effect: the connection broke, or the time limit was reached.
     Indeterminate {
         /// Why the outcome is unknown.
         why: String,
+        /// What kind of error it is.
+        #[serde(default, skip_serializing_if = "ErrorKind::is_other")]
+        kind: ErrorKind,
     },
+}
+
+/// The kind of an operation's error, as far as an evaluation depends on it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ErrorKind {
+    /// The client's time limit was reached before anything answered.
+    NoAnswer,
+    /// Any other error.
+    #[default]
+    Other,
+}
+
+impl ErrorKind {
+    fn is_other(&self) -> bool {
+        *self == ErrorKind::Other
+    }
 }
 
 /// The kind of an operation.
@@ -101,11 +124,30 @@ pub struct Op {
 }
 
 impl Outcome {
+    /// An operation that certainly had no effect.
+    pub fn rejected(sqlstate: impl Into<String>, error: impl Into<String>) -> Outcome {
+        Outcome::Rejected { sqlstate: sqlstate.into(), error: error.into(), kind: ErrorKind::Other }
+    }
+
+    /// An operation that may have taken effect.
+    pub fn unknown(why: impl Into<String>) -> Outcome {
+        Outcome::Indeterminate { why: why.into(), kind: ErrorKind::Other }
+    }
+
+    /// Whether the client gave the operation up at its time limit.
+    pub fn is_unanswered(&self) -> bool {
+        matches!(
+            self,
+            Outcome::Rejected { kind: ErrorKind::NoAnswer, .. }
+                | Outcome::Indeterminate { kind: ErrorKind::NoAnswer, .. }
+        )
+    }
+
     /// What the client got instead of an acknowledgement.
     pub fn error(&self) -> Option<&str> {
         match self {
             Outcome::Acked { .. } => None,
-            Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error } => Some(error),
+            Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error, .. } => Some(error),
         }
     }
 }
@@ -236,12 +278,12 @@ pub mod hand {
     }
 
     pub fn rejected(id: u64, path: &str, sent_ms: u64, done_ms: u64, sqlstate: &str) -> Op {
-        let outcome = Outcome::Rejected { sqlstate: sqlstate.to_owned(), error: String::new() };
+        let outcome = Outcome::rejected(sqlstate, String::new());
         op(id, path, sent_ms, done_ms, outcome)
     }
 
     pub fn unknown(id: u64, path: &str, sent_ms: u64, done_ms: u64) -> Op {
-        op(id, path, sent_ms, done_ms, Outcome::Indeterminate { why: "connection closed".to_owned() })
+        op(id, path, sent_ms, done_ms, Outcome::unknown("connection closed"))
     }
 
     /// A write of the register 1.

@@ -10,7 +10,7 @@ use std::io::{self, BufRead};
 use serde::Deserialize;
 
 use super::judge::Evidence;
-use super::{Action, Judgement, Kind, Op, Outcome, Server};
+use super::{Action, ErrorKind, Judgement, Kind, Op, Outcome, Server};
 use labrun_lab::localized;
 
 /// The history of a workload.
@@ -88,6 +88,7 @@ struct Row<'a> {
     error: Cow<'a, str>,
     #[serde(borrow, default)]
     why: Cow<'a, str>,
+    kind: Option<ErrorKind>,
     #[serde(default)]
     ids: Vec<u64>,
 }
@@ -155,7 +156,7 @@ impl Reading {
         match row.line.as_ref() {
             "invoke" => {
                 let why = "labrun ended before the outcome was known".to_owned();
-                open.sent.insert(row.id, operation(&row, u64::MAX, Outcome::Indeterminate { why }));
+                open.sent.insert(row.id, operation(&row, u64::MAX, Outcome::unknown(why)));
             }
             "end" => {
                 open.sent.remove(&row.id);
@@ -244,12 +245,25 @@ fn outcome(row: &Row<'_>) -> Result<Outcome, String> {
             let by = Server { node: row.node.as_ref().to_owned(), timeline: row.timeline, standby: row.standby };
             Ok(Outcome::Acked { by, value: row.value })
         }
-        Some("rejected") => {
-            Ok(Outcome::Rejected { sqlstate: row.sqlstate.as_ref().to_owned(), error: row.error.as_ref().to_owned() })
+        Some("rejected") => Ok(Outcome::Rejected {
+            sqlstate: row.sqlstate.as_ref().to_owned(),
+            error: row.error.as_ref().to_owned(),
+            kind: error_kind(row, &row.error),
+        }),
+        Some("indeterminate") => {
+            Ok(Outcome::Indeterminate { why: row.why.as_ref().to_owned(), kind: error_kind(row, &row.why) })
         }
-        Some("indeterminate") => Ok(Outcome::Indeterminate { why: row.why.as_ref().to_owned() }),
         Some(other) => Err(localized!("`{other}` — недопустимый исход", "`{other}` is not a valid outcome")),
         None => Err(localized!("в строке нет исхода", "the line has no outcome")),
+    }
+}
+
+/// Histories up to version 0.5.0 have no kinds of errors. Their words for a time limit were always the same.
+fn error_kind(row: &Row<'_>, message: &str) -> ErrorKind {
+    match row.kind {
+        Some(kind) => kind,
+        None if message.contains("no answer within") => ErrorKind::NoAnswer,
+        None => ErrorKind::Other,
     }
 }
 
@@ -258,6 +272,18 @@ mod tests {
     use super::super::Line;
     use super::super::hand::{acked, got, on_standby, rejected, set, unknown};
     use super::*;
+
+    #[test]
+    fn a_time_limit_is_known_by_its_kind_or_by_the_words_of_an_old_history() {
+        let file = r#"{"line":"begin","workload":"w"}
+{"line":"end","workload":"w","outcome":"indeterminate","why":"too late","kind":"no_answer"}
+{"line":"end","workload":"w","outcome":"rejected","sqlstate":"08001","error":"db: no answer within 2000 ms"}
+{"line":"end","workload":"w","outcome":"indeterminate","why":"connection closed"}
+"#;
+        let histories = read(file.as_bytes()).unwrap();
+        let found: Vec<bool> = histories[0].ops.iter().map(|op| op.outcome.is_unanswered()).collect();
+        assert_eq!(found, [true, true, false]);
+    }
 
     fn text(lines: &[Line]) -> String {
         lines.iter().map(|line| format!("{}\n", serde_json::to_string(line).unwrap())).collect()

@@ -7,7 +7,7 @@ use super::cause::{Cause, Evidence};
 use super::clients::Clients;
 use super::limits::NOTICED_MS;
 use super::phases::phases;
-use crate::texts::{exact_seconds, time, with_local_times};
+use crate::texts::{exact_time, time};
 use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
 use labrun_topology::Timing;
@@ -34,7 +34,7 @@ pub fn causes(evidence: &Evidence<'_>) -> BTreeMap<String, Text> {
 
 pub(super) fn words(cause: &Cause, evidence: &Evidence<'_>, lang: Lang) -> String {
     let (timing, is_crash) = (evidence.timing, evidence.outage.fault == "crash");
-    let setting = |ms| with_local_times(&exact_seconds(ms), lang);
+    let setting = |ms| exact_time(ms, lang);
     let (inter, rise, fall) = (setting(timing.inter_ms), timing.rise, timing.fall);
     match cause {
         Cause::Lease => localized!(

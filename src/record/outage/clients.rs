@@ -4,9 +4,6 @@ use super::marks::Observed;
 use super::phases::Phase;
 use crate::history::{Op, Outcome, most_frequent_error};
 
-/// The words with which the history records that a connection was given up.
-pub const NO_ANSWER: &str = "no answer within";
-
 /// What prevented an acknowledged write in the last phase, as far as the history and the samples show it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Clients {
@@ -59,7 +56,7 @@ fn login_retry_us(writes: &[&Op]) -> u64 {
     let mut since_us = None;
     for op in writes {
         let Some(error) = op.outcome.error() else { continue };
-        let lasts = error.contains("server_login_retry") || (since_us.is_some() && error.contains(NO_ANSWER));
+        let lasts = error.contains("server_login_retry") || (since_us.is_some() && op.outcome.is_unanswered());
         if let Some(since_us) = since_us
             && lasts
         {
@@ -75,6 +72,7 @@ mod tests {
     use labrun_lab::model::DcsKind;
 
     use super::*;
+    use crate::history::ErrorKind;
     use crate::history::hand::{acked, rejected, unknown};
     use crate::outage::{Sample, SampleData};
 
@@ -125,7 +123,7 @@ mod tests {
     fn an_error_names_its_cause_even_if_the_outcome_of_the_write_is_unknown() {
         let write = |n: u64| {
             let why = "try again later (server_login_retry) (SQLSTATE 08P01)".to_owned();
-            Op { outcome: Outcome::Indeterminate { why }, ..unknown(n, "clients", 1_000 + n * 100, 1_001 + n * 100) }
+            Op { outcome: Outcome::unknown(why), ..unknown(n, "clients", 1_000 + n * 100, 1_001 + n * 100) }
         };
         assert_eq!(found(&Vec::from_iter((0..19).map(write)), &[], &[]), Some(Clients::LoginRetry));
     }
@@ -134,12 +132,12 @@ mod tests {
     fn pgbouncer_is_the_cause_if_it_rejects_and_holds_clients_for_most_of_the_phase() {
         let after = |others: u64| {
             let write = |n: u64| {
-                let error = match n.checked_sub(others) {
-                    None => "starting\nup",
-                    Some(0 | 1) => "try again later (server_login_retry)",
-                    Some(_) => "db: no answer within 2000 ms",
+                let (error, kind) = match n.checked_sub(others) {
+                    None => ("starting\nup", ErrorKind::Other),
+                    Some(0 | 1) => ("try again later (server_login_retry)", ErrorKind::Other),
+                    Some(_) => ("db: too late", ErrorKind::NoAnswer),
                 };
-                let outcome = Outcome::Rejected { sqlstate: "08P01".to_owned(), error: error.to_owned() };
+                let outcome = Outcome::Rejected { sqlstate: "08P01".to_owned(), error: error.to_owned(), kind };
                 Op { outcome, ..unknown(n, "proxy", 1_000 + n * 100, 1_001 + n * 100) }
             };
             found(&(0..19).map(write).collect::<Vec<_>>(), &[], &[])

@@ -89,7 +89,11 @@ async fn explain(step: &Step, info: &StepInfo<'_>, scope: &Scope, workload: &Val
     let timing = world.deployment().timing();
     let limit = deadline(step).map(|deadline| {
         let allowed = allowed(deadline, timing);
-        Limit { during: step.during.is_some(), ms: millis(allowed.time), derivation: allowed.derivation }
+        Limit {
+            during: step.during.is_some(),
+            ms: millis(allowed.time),
+            derivation: allowed.derivation.en().to_owned(),
+        }
     });
     let [require, expect, never] = [&step.require, &step.expect, &step.never]
         .map(|all| all.iter().map(|it| it.as_str().to_owned()).collect::<Vec<_>>());
@@ -110,7 +114,7 @@ async fn explain(step: &Step, info: &StepInfo<'_>, scope: &Scope, workload: &Val
         expect,
         never,
         limit,
-        stable_for: step.stable_for.map(|stable| allowed(stable, timing).derivation),
+        stable_for: step.stable_for.map(|stable| allowed(stable, timing).derivation.en().to_owned()),
         workloads: Vec::new(),
         faults: Vec::new(),
     }

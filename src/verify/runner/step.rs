@@ -88,7 +88,7 @@ impl CheckRun<'_> {
             reason: left_out.clone(),
             hint: None,
             condition: None,
-            deadline: allowed.as_ref().map(|allowed| (millis(allowed.time), allowed.derivation.clone())),
+            deadline: allowed.as_ref().map(|allowed| (millis(allowed.time), allowed.derivation.en().to_owned())),
             facts: Vec::new(),
             span_ms: (began_ms, began_ms),
             earlier: Vec::new(),
@@ -206,9 +206,9 @@ impl CheckRun<'_> {
             }
             result.facts.push(fact);
         }
-        let derivation = allowed.map_or("", |allowed| allowed.derivation.as_str());
+        let derivation = allowed.map_or_default(|allowed| allowed.derivation.clone());
         let reason = ruling.reason.map(|reason| match &end {
-            End::Late => texts::and(reason, " ", &texts::waited(millis(started.elapsed()), derivation)),
+            End::Late => texts::and(reason, " ", &texts::waited(millis(started.elapsed()), &derivation)),
             End::Settled(Some(cause)) => texts::and(cause.clone(), "; ", &reason),
             End::Settled(None) => texts::and(reason, " ", &texts::settled(millis(started.elapsed()))),
             _ => reason,

@@ -30,7 +30,7 @@ const FEWEST: usize = 3;
 pub(super) struct Observations {
     count: usize,
     longest_gap: Duration,
-    allowed: String,
+    allowed: Text,
 }
 
 impl Observations {

@@ -13,8 +13,7 @@ use crate::Cancel;
 use crate::world::Dial;
 use labrun_lab::Text;
 use labrun_observe::{SqlError, SqlOutput};
-use labrun_record::history::{Action, Op, Outcome};
-use labrun_record::outage::clients::NO_ANSWER;
+use labrun_record::history::{Action, ErrorKind, Op, Outcome};
 
 /// How long a client with several nodes waits for a session. A node that does not answer, such as the address of a
 /// stopped container, must not hide that another node accepts writes.
@@ -117,7 +116,8 @@ impl Client {
                     // The client does not know the address at which it waited.
                     SqlError::TimedOut { ms, .. } => Outcome::Rejected {
                         sqlstate: "08001".to_owned(),
-                        error: format!("{node}: {NO_ANSWER} {ms} ms"),
+                        error: format!("{node}: no answer within {ms} ms"),
+                        kind: ErrorKind::NoAnswer,
                     },
                     other => statement::never_sent(&other),
                 };

@@ -45,7 +45,7 @@ impl Client {
             // Without a limit, a write that hangs would keep the workload from ending.
             let outcome = tokio::select! {
                 outcome = self.write_on(&mut session, address, limit, &statement) => outcome,
-                () = stop.cancelled() => Outcome::Indeterminate { why: "no answer until the workload ended".to_owned() },
+                () = stop.cancelled() => Outcome::unknown("no answer until the workload ended"),
             };
 
             if !matches!(outcome, Outcome::Acked { .. }) {

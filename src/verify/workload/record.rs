@@ -99,7 +99,7 @@ impl Record {
         let (path, sent_us) = (path.to_owned(), self.now_us());
         let (workload, way) = (self.workload.clone(), path.clone());
         self.log.write(Line::Invoke { workload, id, path: way, client, action, key, sent_us })?;
-        let outcome = Outcome::Indeterminate { why: String::new() };
+        let outcome = Outcome::unknown(String::new());
         Ok(Op { id, path, client, action, key, sent_us, done_us: sent_us, outcome })
     }
 

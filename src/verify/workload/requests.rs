@@ -14,10 +14,11 @@ use labrun_lab::Text;
 use labrun_lab::locale::english;
 use labrun_lab::model::WorkloadStart;
 use labrun_lab::results::StoppedRequests;
+use labrun_observe::ObserveError;
 use labrun_observe::http::{Answer, Call, Failure};
 use labrun_observe::table;
 use labrun_record::history::judge::WRONG_BODY;
-use labrun_record::history::{Action, Judgement, Op, Outcome, Server};
+use labrun_record::history::{Action, ErrorKind, Judgement, Op, Outcome, Server};
 
 /// The most texts that are counted separately. Later ones are counted as [`OTHER`].
 const MOST_ANSWERS: usize = 100;
@@ -62,11 +63,13 @@ impl Requests {
 
 impl Expected {
     fn outcome(&self, answer: Result<Answer, Failure>, mask: &dyn Fn(String) -> String) -> Outcome {
-        let rejected = |cause: &str, error: String| Outcome::Rejected { sqlstate: cause.to_owned(), error };
+        let rejected = |cause: &str, error: String| Outcome::rejected(cause, error);
         let Answer { status, body, .. } = match answer {
             Ok(answer) => answer,
             Err(Failure { error, was_connected: true }) => {
-                return Outcome::Indeterminate { why: mask(english(error)) };
+                let is_late = matches!(error, ObserveError::TimedOut { .. });
+                let kind = if is_late { ErrorKind::NoAnswer } else { ErrorKind::Other };
+                return Outcome::Indeterminate { why: mask(english(error)), kind };
             }
             Err(Failure { error, .. }) => return rejected("connect", mask(english(error))),
         };
@@ -137,7 +140,6 @@ mod tests {
     use serde_json::json;
 
     use labrun_lab::model::StepAction;
-    use labrun_observe::ObserveError;
     use labrun_record::history::Kind;
     use labrun_record::history::hand::{acked, rejected, unknown};
     use labrun_record::history::judge::Evidence;

@@ -18,8 +18,7 @@ use crate::Cancel;
 use crate::world::Session;
 use labrun_lab::Text;
 use labrun_observe::{SqlError, SqlOutput};
-use labrun_record::history::{Action, Op, Outcome, Server};
-use labrun_record::outage::clients::NO_ANSWER;
+use labrun_record::history::{Action, ErrorKind, Op, Outcome, Server};
 
 /// The shortest time between two attempts to find a primary at one address.
 const RETRY: Duration = Duration::from_millis(100);
@@ -106,7 +105,7 @@ impl Seeker {
             other = other => {
                 let other = other?;
                 let why = format!("no answer from {} before the path led to {}", found.node, other.node);
-                self.end(op, Outcome::Indeterminate { why })?;
+                self.end(op, Outcome::unknown(why))?;
                 return Ok(Some(other));
             }
         };
@@ -127,11 +126,11 @@ impl Seeker {
     /// A server without a name would look like a second writer, so its answer does not count as an acknowledgement.
     async fn acked(&self, target: &str, output: &SqlOutput) -> Outcome {
         let Some((started, timeline)) = statement::identified(output) else {
-            return Outcome::Indeterminate { why: "the server answered without a row".to_owned() };
+            return Outcome::unknown("the server answered without a row");
         };
         match self.identities.node(target, started).await {
             Some(node) => Outcome::Acked { by: Server { node, timeline, standby: false }, value: None },
-            None => Outcome::Indeterminate { why: STRANGER.to_owned() },
+            None => Outcome::unknown(STRANGER),
         }
     }
 
@@ -168,7 +167,7 @@ impl Seeker {
                     if self.identities.is_node(&self.targets[place]) {
                         idle[place] = Some(session);
                     }
-                    Outcome::Rejected { sqlstate: "25006".to_owned(), error: format!("{node} is read-only") }
+                    Outcome::rejected("25006", format!("{node} is read-only"))
                 }
                 Err(outcome) => outcome,
             };
@@ -189,13 +188,16 @@ impl Seeker {
             let output = session.run(&statement::probe()).await?;
             Ok::<_, SqlError>((session, output))
         };
-        let unsent = |error: String| Outcome::Rejected { sqlstate: "08001".to_owned(), error };
         let answer = timeout(limit, asking).await;
-        let answer = answer.map_err(|_| unsent(format!("{target}: {NO_ANSWER} {} ms", limit.as_millis())))?;
+        let Ok(answer) = answer else {
+            let error = format!("{target}: no answer within {} ms", limit.as_millis());
+            return Err(Outcome::Rejected { sqlstate: "08001".to_owned(), error, kind: ErrorKind::NoAnswer });
+        };
         let (session, output) = answer.map_err(|error| statement::never_sent(&error))?;
-        let probed =
-            statement::probed(&output).ok_or_else(|| unsent("the server answered without a row".to_owned()))?;
-        let node = self.identities.node(target, probed.started).await.ok_or_else(|| unsent(STRANGER.to_owned()))?;
+        let probed = statement::probed(&output)
+            .ok_or_else(|| Outcome::rejected("08001", "the server answered without a row"))?;
+        let node =
+            self.identities.node(target, probed.started).await.ok_or_else(|| Outcome::rejected("08001", STRANGER))?;
         Ok(Found { place, session, node, is_primary: probed.is_primary, took: began.elapsed() })
     }
 

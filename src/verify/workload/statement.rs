@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use labrun_deploy::Deployment;
 use labrun_lab::locale::english;
 use labrun_observe::{SqlError, SqlOutput};
-use labrun_record::history::{Outcome, Server};
+use labrun_record::history::{ErrorKind, Outcome, Server};
 use labrun_topology::Service;
 
 /// The maximum length of a table name: the name of the table for registers is longer, and PostgreSQL truncates names at
@@ -186,10 +186,8 @@ pub fn outcome(answer: Result<SqlOutput, SqlError>, addresses: &Addresses) -> Ou
 /// The outcome of an operation that was sent and ended with an error.
 pub fn failed(error: SqlError) -> Outcome {
     match error {
-        SqlError::Refused { sqlstate, message } if is_certain(&sqlstate) => {
-            Outcome::Rejected { sqlstate, error: message }
-        }
-        error => Outcome::Indeterminate { why: english(error) },
+        SqlError::Refused { sqlstate, message } if is_certain(&sqlstate) => Outcome::rejected(sqlstate, message),
+        error => Outcome::Indeterminate { kind: error_kind(&error), why: english(error) },
     }
 }
 
@@ -199,7 +197,14 @@ pub fn never_sent(error: &SqlError) -> Outcome {
         SqlError::Refused { sqlstate, .. } => sqlstate.clone(),
         _ => "08001".to_owned(),
     };
-    Outcome::Rejected { sqlstate, error: english(error) }
+    Outcome::Rejected { sqlstate, error: english(error), kind: error_kind(error) }
+}
+
+fn error_kind(error: &SqlError) -> ErrorKind {
+    match error {
+        SqlError::TimedOut { .. } => ErrorKind::NoAnswer,
+        _ => ErrorKind::Other,
+    }
 }
 
 /// Whether an error proves that the operation had no effect. This is not so for a terminated session (57P01 and
@@ -213,7 +218,7 @@ fn acked(output: &SqlOutput, addresses: &Addresses) -> Outcome {
     let cell = |column: usize| output.rows.first().and_then(|row| row.get(column)).and_then(Option::as_deref);
     // A session through a Unix socket has no address.
     let Some((address, port)) = cell(0).zip(cell(1)).or(cell(5).map(|started| ("local", started))) else {
-        return Outcome::Indeterminate { why: "the server answered without a row".to_owned() };
+        return Outcome::unknown("the server answered without a row");
     };
     let timeline = cell(2).and_then(timeline_of_walfile);
     let by = Server { node: addresses.node(address, port), timeline, standby: cell(4) == Some("t") };
@@ -269,7 +274,8 @@ mod tests {
             assert!(matches!(refused(doubtful), Outcome::Indeterminate { .. }), "{doubtful}");
         }
         let late = SqlError::TimedOut { address: ([127, 0, 0, 1], 1).into(), ms: 2000 };
-        assert!(matches!(outcome(Err(late), &addresses()), Outcome::Indeterminate { .. }));
+        assert!(never_sent(&late).is_unanswered());
+        assert!(matches!(outcome(Err(late), &addresses()), Outcome::Indeterminate { kind: ErrorKind::NoAnswer, .. }));
     }
 
     #[test]

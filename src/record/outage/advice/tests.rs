@@ -147,7 +147,7 @@ fn without_agents_a_standby_waits_for_a_command() {
 
 #[test]
 fn pgbouncer_is_blamed_only_while_its_server_is_there() {
-    let outcome = Outcome::Rejected { sqlstate: "08P01".to_owned(), error: "(server_login_retry)".to_owned() };
+    let outcome = Outcome::rejected("08P01", "(server_login_retry)");
     let writes = [2_000, 16_000].map(|at| Op { outcome: outcome.clone(), ..unknown(at, "entry:db", at, at) });
     let pooled =
         |case: Case| case.with(|case| (case.writes, case.outage.path) = (writes.to_vec(), "entry:db".to_owned()));

@@ -6,8 +6,7 @@ use crate::steps::bounded;
 use labrun_lab::locale::english;
 use labrun_observe::ObserveError;
 use labrun_observe::http::{self, Failure};
-use labrun_record::history::{Outcome, Server};
-use labrun_record::outage::clients::NO_ANSWER;
+use labrun_record::history::{ErrorKind, Outcome, Server};
 
 use super::request::REQUEST_LIMIT;
 
@@ -45,11 +44,12 @@ impl Answer {
     }
 
     pub fn unknown(why: String) -> Answer {
-        Answer { outcome: Outcome::Indeterminate { why }, refusal: None }
+        Answer { outcome: Outcome::unknown(why), refusal: None }
     }
 
     pub fn none_in_time() -> Answer {
-        Answer::unknown(format!("{NO_ANSWER} {} s", REQUEST_LIMIT.as_secs()))
+        let why = format!("no answer within {} s", REQUEST_LIMIT.as_secs());
+        Answer { outcome: Outcome::Indeterminate { why, kind: ErrorKind::NoAnswer }, refusal: None }
     }
 
     /// After a status from 500, the row may be stored or not: the application may not know that itself.
@@ -59,7 +59,7 @@ impl Answer {
             Err(Failure { error: ObserveError::TimedOut { .. }, .. }) => return Answer::none_in_time(),
             Err(Failure { error, was_connected: true }) => return Answer::unknown(english(error)),
             Err(Failure { error, .. }) => {
-                let outcome = Outcome::Rejected { sqlstate: "connect".to_owned(), error: english(error) };
+                let outcome = Outcome::rejected("connect", english(error));
                 return Answer { outcome, refusal: None };
             }
         };
@@ -78,7 +78,7 @@ impl Answer {
             // The request took too long, and may have been carried out.
             408 | 499 => Answer::unknown(error),
             300..500 => {
-                let outcome = Outcome::Rejected { sqlstate: status.to_string(), error };
+                let outcome = Outcome::rejected(status.to_string(), error);
                 Answer { outcome, refusal: Some(Refusal::Status) }
             }
             _ => Answer::unknown(error),
@@ -151,7 +151,7 @@ mod tests {
         assert_matches!(outcome(201, "ok", "", &success), Outcome::Acked { .. });
         assert_matches!(outcome(409, "no", "", &success), Outcome::Rejected { .. });
         assert_eq!(outcome(503, "no\n database", "", &success).error(), Some("status 503: no database"));
-        assert_eq!(outcome(200, "<html>", "", &success), Outcome::Indeterminate { why: "status 200".to_owned() });
+        assert_eq!(outcome(200, "<html>", "", &success), Outcome::unknown("status 200"));
     }
 
     #[test]

@@ -77,7 +77,7 @@ impl<'a> Load<'a> {
                 Ok(answer) => answer,
                 Err(why) => return why,
             };
-            if let Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error } = &mut outcome {
+            if let Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error, .. } = &mut outcome {
                 *error = self.env.world.deployment().plan.masked(&recorder.masked(std::mem::take(error)));
             }
 
@@ -107,7 +107,7 @@ impl<'a> Load<'a> {
         state.next_id += 1;
 
         let sent_us = self.env.recorder.now_us();
-        let outcome = Outcome::Indeterminate { why: "labrun stopped waiting".to_owned() };
+        let outcome = Outcome::unknown("labrun stopped waiting");
         let request = Op {
             id,
             path: String::new(),

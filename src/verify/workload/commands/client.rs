@@ -57,13 +57,13 @@ impl Writers {
             };
             node = found.unwrap_or(node);
             let outcome = match found {
-                Err(role) => Outcome::Rejected { sqlstate: format!("no {role}"), error: "not sent".to_owned() },
+                Err(role) => Outcome::rejected(format!("no {role}"), "not sent"),
                 Ok(node) => match self.write(op.id, node, &mut shell).await {
                     Ok(outcome) => outcome,
                     // Otherwise this would look like an outage of the system under test.
                     Err(why) => {
                         self.recorder.abort(Text::of(&why));
-                        let outcome = Outcome::Indeterminate { why: self.recorder.masked(why.en().to_owned()) };
+                        let outcome = Outcome::unknown(self.recorder.masked(why.en().to_owned()));
                         return record.end(Op { done_us: record.now_us(), outcome, ..op });
                     }
                 },

@@ -5,7 +5,7 @@ use regex::Regex;
 use crate::attempt::bounded;
 use labrun_deploy::Reply;
 use labrun_lab::model::{WorkloadCommands, output_pattern};
-use labrun_record::history::{Outcome, Server};
+use labrun_record::history::{ErrorKind, Outcome, Server};
 
 /// The longest output of a write in the history, in characters.
 const LONGEST: usize = 200;
@@ -27,18 +27,19 @@ impl Patterns {
         let shown = |text: &str| bounded(&mask(text.to_owned()), LONGEST);
         let (code, output) = match reply {
             Reply::Exited { code, output } => (code, output),
-            Reply::TimedOut => return Outcome::Indeterminate { why: "no answer within the time limit".to_owned() },
-            Reply::Lost => return Outcome::Indeterminate { why: "the command's result was not received".to_owned() },
+            Reply::TimedOut => {
+                let why = "no answer within the time limit".to_owned();
+                return Outcome::Indeterminate { why, kind: ErrorKind::NoAnswer };
+            }
+            Reply::Lost => return Outcome::unknown("the command's result was not received"),
         };
         let confirms = self.acknowledged.as_ref().map(|pattern| pattern.is_match(&output));
         match (self.rejected.as_ref().and_then(|pattern| pattern.find(&output)), confirms) {
-            (Some(cause), None | Some(false)) => {
-                Outcome::Rejected { sqlstate: shown(cause.as_str()), error: shown(&output) }
-            }
+            (Some(cause), None | Some(false)) => Outcome::rejected(shown(cause.as_str()), shown(&output)),
             (None, None | Some(true)) if code == 0 => {
                 Outcome::Acked { by: Server { node: node.to_owned(), timeline: None, standby: false }, value: None }
             }
-            _ => Outcome::Indeterminate { why: format!("exit code {code}: {}", shown(&output)) },
+            _ => Outcome::unknown(format!("exit code {code}: {}", shown(&output))),
         }
     }
 }
