@@ -1,18 +1,10 @@
 //! The definitions of the steps of a run: what their checks asked for. Facts only say what was observed.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock, OnceLock};
-
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{CheckResult, StepResult};
-use labrun_lab::library::builtin_files;
-use labrun_lab::model::{CheckFile, Step, named_steps};
-
-/// The included checks by their paths. Each is parsed when it is first needed.
-static INCLUDED: LazyLock<BTreeMap<&str, OnceLock<Option<Arc<CheckFile>>>>> =
-    LazyLock::new(|| builtin_files("checks/").map(|(path, _)| (path, OnceLock::new())).collect());
+use super::StepResult;
+use labrun_lab::model::Step;
 
 /// A step as a run stores it: without its texts, its unused keys and its passwords.
 pub fn stored(step: &Step) -> Option<Value> {
@@ -34,19 +26,12 @@ pub fn stored(step: &Step) -> Option<Value> {
     Some(Value::Object(keys))
 }
 
-/// The definition of a step. Runs of earlier versions have none; for them, it is that of the step with the same name and
-/// action in the included check, which can differ from the step that ran.
-pub fn of(check: &CheckResult, step: &StepResult) -> Option<Step> {
-    if let Some(definition) = &step.definition {
-        return Step::deserialize(definition).ok();
+/// The definition of a step: its own, or else the one that it has borrowed.
+pub fn of(step: &StepResult) -> Option<Step> {
+    match &step.definition {
+        Some(definition) => Step::deserialize(definition).ok(),
+        None => step.borrowed_definition.as_deref().cloned(),
     }
-    let path = format!("checks/{}.yaml", check.uses);
-    let file =
-        INCLUDED.get(path.as_str())?.get_or_init(|| labrun_lab::included_check(&check.uses).map(Arc::new)).as_ref()?;
-    let file = labrun_lab::check_as_run(file, &check.params);
-    let mut all = named_steps(&file.steps, "").chain(named_steps(&file.finally, "finally-"));
-    let (found, _) = all.find(|(found, id)| *id == step.id && found.action.kind() == step.action)?;
-    Some(found.clone())
 }
 
 #[cfg(test)]
@@ -54,6 +39,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use labrun_lab::library::builtin_files;
 
     #[test]
     fn every_included_step_can_be_read_back() {

@@ -44,12 +44,7 @@ impl Fact {
     }
 
     pub fn survival(&self) -> Option<Survival> {
-        let mut survival: Survival = self.result_if(self.is_of_step(survival::ACTION))?;
-        // Earlier versions tried one case for each loss.
-        if survival.cases.is_empty() {
-            survival.cases = survival.losses.clone();
-        }
-        Some(survival)
+        self.result_if(self.is_of_step(survival::ACTION))
     }
 
     pub fn application(&self) -> Option<Application> {

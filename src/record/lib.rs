@@ -12,6 +12,7 @@ pub mod event;
 pub mod fact;
 mod fact_results;
 pub mod history;
+pub mod migration;
 pub mod outage;
 mod outcome;
 pub mod recheck;

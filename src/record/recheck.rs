@@ -145,7 +145,7 @@ pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<Rechecked
     if first.definition.is_none() && includes(&new, old) {
         return Some(again);
     }
-    let Some(step) = definition::of(check, first) else {
+    let Some(step) = definition::of(first) else {
         return Some(RecheckedCheck { verdict: Verdict::Inconclusive, ..again });
     };
     let mut values = values(run, check);
@@ -165,7 +165,7 @@ pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<Rechecked
         {
             outcomes.push((later.verdict, (verdict_of_targets(&compared, &new, later.verdict), None)));
         }
-        let step = definition::of(check, later).filter(|step| conditions(step).any(|(it, ..)| uses(it, &changed)));
+        let step = definition::of(later).filter(|step| conditions(step).any(|(it, ..)| uses(it, &changed)));
         if let (Some(step), Some(result)) = (step, value_of(later)) {
             outcomes.push((later.verdict, evaluate(&step, later, &with_result(&values, result))));
         }

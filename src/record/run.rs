@@ -15,7 +15,7 @@ use super::{Fact, Verdict};
 use crate::start::Start;
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::answers::GradedAnswer;
-use labrun_lab::model::{DcsKind, Experiment, LabFile, Text, WorkloadStart};
+use labrun_lab::model::{DcsKind, Experiment, LabFile, Step, Text, WorkloadStart};
 use labrun_lab::results;
 use labrun_topology::{ConfigFile, Service, Timing};
 
@@ -275,6 +275,10 @@ pub struct StepResult {
     /// The step as its check defines it, without its texts. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub definition: Option<Value>,
+    /// In place of a missing definition: the step of today's included check. It can differ from the step that ran, so it is
+    /// never stored, and is no evidence.
+    #[serde(skip)]
+    pub borrowed_definition: Option<Box<Step>>,
     /// Its verdict.
     pub verdict: Verdict,
     /// The reason, unless it passed, with the expected and the observed values.

@@ -65,7 +65,7 @@ impl Evidence {
     /// Indexes the evidence of a run.
     pub fn of(run: &Run, words: &Words) -> Self {
         let facts = run.facts.iter().enumerate().map(|(at, fact)| (fact.id.clone(), at)).collect();
-        let (run, by_hand) = (Run { timing: settings::of(run), ..run.clone() }, OnceLock::new());
+        let (run, by_hand) = (run.clone(), OnceLock::new());
         Evidence { project: Project::read(&run.project), run, words: words.clone(), facts, by_hand }
     }
 

@@ -2,18 +2,7 @@
 
 use serde_json::{Value, json};
 
-use labrun_record::Run;
 use labrun_topology::Timing;
-
-/// The settings of a run. Earlier versions stored labrun's defaults for a cluster that has no files, without marking them.
-pub fn of(run: &Run) -> Timing {
-    let mut timing = run.timing.clone();
-    if run.backend == "attached" && run.project.is_empty() && timing.assumed.is_empty() {
-        timing.assumed = ["inter", "fall", "rise", "timeout check"].map(str::to_owned).to_vec();
-        timing.other.clear();
-    }
-    timing
-}
 
 /// The values for templates. Settings that are not known are `none`.
 pub fn values(timing: &Timing) -> Value {

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use super::ReportError;
 use labrun_lab::localized;
 use labrun_operation::folder_link;
-use labrun_record::Run;
 use labrun_record::run::RUN_FORMAT;
 use labrun_record::series::{SERIES_FORMAT, Series};
+use labrun_record::{Run, migration};
 
 /// The file of a run.
 const RUN_FILE: &str = "run.json";
@@ -48,12 +48,12 @@ pub fn find_run(runs: &Path, wanted: Option<&str>) -> Result<PathBuf, ReportErro
     })
 }
 
-/// Reads the run in a folder.
+/// Reads the run in a folder, in today's form.
 pub fn read_run(folder: &Path) -> Result<Run, ReportError> {
     let path = folder.join(RUN_FILE);
     let bytes = content(&path, MAX_FILE)?;
     let bad = |why: String| ReportError::BadRun { path: path.clone(), why };
-    let run: Run = serde_json::from_slice(&bytes).map_err(|error| bad(error.to_string()))?;
+    let mut run: Run = serde_json::from_slice(&bytes).map_err(|error| bad(error.to_string()))?;
     if run.format != RUN_FORMAT {
         return Err(bad(localized!(
             "формат файла — {}, а эта версия labrun поддерживает {RUN_FORMAT}",
@@ -61,6 +61,7 @@ pub fn read_run(folder: &Path) -> Result<Run, ReportError> {
             run.format
         )));
     }
+    migration::to_current_form(&mut run);
     Ok(run)
 }
 

@@ -129,6 +129,7 @@ fn a_run_of_an_earlier_version_gets_the_commands_of_the_included_checks() {
     let (new, mut old) = (fixture::passed(), fixture::passed());
     let steps = old.parts.iter_mut().flat_map(|part| &mut part.checks).flat_map(|check| &mut check.steps);
     steps.for_each(|step| step.definition = None);
+    labrun::record::migration::to_current_form(&mut old);
     let commands =
         |text: &str| text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).collect::<String>();
     let (new, old) = (by_hand(&new), by_hand(&old));

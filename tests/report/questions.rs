@@ -166,6 +166,7 @@ fn with_experiment(run: &mut Run, question: &str, experiment: Experiment) {
             title: act.title(edit.as_ref()),
             action: "try".into(),
             definition: None,
+            borrowed_definition: None,
             verdict: Verdict::Pass,
             reason: None,
             deadline: None,

@@ -2,6 +2,7 @@
 
 use labrun::lab::model::Lang;
 use labrun::record::Run;
+use labrun::record::migration::to_current_form;
 
 use super::{fixture, report};
 
@@ -26,7 +27,13 @@ fn settings_that_were_not_read_are_neither_stated_nor_used() {
 
 #[test]
 fn the_defaults_in_an_earlier_run_of_a_cluster_without_files_are_not_stated() {
-    let run = Run { backend: "attached".to_owned(), project: Vec::new(), ..fixture::passed() };
+    let mut run = Run { backend: "attached".to_owned(), project: Vec::new(), ..fixture::passed() };
+    to_current_form(&mut run);
+    assert!(run.timing.assumed.is_empty(), "a run of today says itself what it has assumed");
+
+    let steps = run.parts.iter_mut().flat_map(|part| &mut part.checks).flat_map(|check| &mut check.steps);
+    steps.for_each(|step| step.definition = None);
+    to_current_form(&mut run);
     assert_eq!(stated(&run), [false, false, false, false, false, true]);
     assert!(!report(&run, Lang::En).markdown.contains("timeout_check_ms"));
 }

@@ -56,15 +56,15 @@ fn checks(run: &Run) -> impl Iterator<Item = &CheckResult> {
     run.parts.iter().flat_map(|part| &part.checks)
 }
 
-fn assertions(check: &CheckResult, step: &StepResult) -> Vec<String> {
-    definition::of(check, step).map(|step| step.assertions()).unwrap_or_default()
+fn assertions(step: &StepResult) -> Vec<String> {
+    definition::of(step).map(|step| step.assertions()).unwrap_or_default()
 }
 
 /// All conditions of a run that has passed.
 pub fn of_run(run: &Run, course: &Course) -> Vec<Condition> {
     let mut all = Vec::new();
     for (check, step) in checks(run).flat_map(|check| check.steps.iter().map(move |step| (check, step))) {
-        for condition in assertions(check, step) {
+        for condition in assertions(step) {
             let mut lines =
                 course.visible().source_text.lines().enumerate().filter(|(_, line)| line.contains(&condition));
             let line = lines.next().filter(|_| lines.next().is_none() && !check.hidden).map(|(index, _)| index + 1);
@@ -81,7 +81,7 @@ pub fn of_run(run: &Run, course: &Course) -> Vec<Condition> {
 pub fn add_run(all: &mut Vec<Condition>, run: &Run) {
     for check in checks(run).filter(|check| check.diagnosis.as_ref().is_none_or(|found| found.ending.is_none())) {
         for step in &check.steps {
-            let own = assertions(check, step);
+            let own = assertions(step);
             let is_violated = |it: &Condition| step.violated.iter().any(|place| own.get(*place) == Some(&it.condition));
             all.retain(|it| it.check != check.id || it.step != step.id || !is_violated(it));
             let is_wrong = !step.violated.is_empty();

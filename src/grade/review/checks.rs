@@ -139,7 +139,7 @@ fn task_title(check: &CheckResult, step: Option<&StepResult>) -> Text {
     let title = text!("{} (`{}`)", check.title, check.id);
     let Some(step) = step else { return title };
 
-    let conditions = definition::of(check, step).map_or_default(|step| step.expect);
+    let conditions = definition::of(step).map_or_default(|step| step.expect);
     let violated =
         Vec::from_iter(step.violated.iter().filter_map(|place| conditions.get(*place)).map(|it| it.as_str()));
     if step.title != Text::default() && check.steps.len() > 1 {

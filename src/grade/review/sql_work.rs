@@ -94,12 +94,12 @@ fn recorded_comparison(file: &FileRun<'_>) -> Option<Comparison> {
 
 /// The comparison of a lab that captures the model's rows in one step, and uses them in the conditions of a later one.
 fn captured_comparison(run: &Run, file: &FileRun<'_>) -> Option<Comparison> {
-    let step = definition::of(file.check, file.step)?;
+    let step = definition::of(file.step)?;
     let condition = step.expect.get(*file.step.violated.first()?)?.as_str();
     let paths = expr::check_expression(condition).ok()?;
     let names: BTreeSet<&str> = paths.iter().flat_map(|path| path.split('.')).collect();
     let gives_rows = |earlier: &&StepResult| {
-        let captures = definition::of(file.check, earlier).map(|step| step.capture).unwrap_or_default();
+        let captures = definition::of(earlier).map(|step| step.capture).unwrap_or_default();
         captures
             .iter()
             .any(|(name, value)| names.contains(name.as_str()) && (value == "rows" || value == "rows | sort"))

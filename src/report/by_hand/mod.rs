@@ -142,8 +142,7 @@ impl<'r> Writer<'r> {
     fn check(&mut self, part: &str, check: &CheckResult) -> Vec<String> {
         self.values = Values::new(self.run, check, self.nodes.layout());
         self.roles.may_have_changed();
-        let is_borrowed = |step: &StepResult| step.definition.is_none() && definition::of(check, step).is_some();
-        if check.steps.iter().any(is_borrowed) {
+        if check.steps.iter().any(|step| step.borrowed_definition.is_some()) {
             self.script.note(&localized!(
                 "Прогон записан ранней версией labrun. Команды взяты из нынешней встроенной проверки с тем же именем.",
                 "An earlier version of labrun recorded this run. The commands are from today's included check of this name."
@@ -162,7 +161,7 @@ impl<'r> Writer<'r> {
             while let Some(fact) = abandoned.next_if(is_earlier) {
                 self.cancel(fact);
             }
-            self.titled_step(check, result);
+            self.titled_step(result);
         }
         self.script.title(&localized!("Конец проверки", "The end of the check"));
         abandoned.for_each(|fact| self.cancel(fact));
@@ -174,7 +173,7 @@ impl<'r> Writer<'r> {
         std::mem::take(&mut self.script).finish()
     }
 
-    fn titled_step(&mut self, check: &CheckResult, result: &StepResult) {
+    fn titled_step(&mut self, result: &StepResult) {
         let title = result.title.get(locale::lang());
         self.script.title(if title.is_empty() { &result.id } else { title });
         if result.verdict != Verdict::Pass {
@@ -184,7 +183,7 @@ impl<'r> Writer<'r> {
                 return;
             }
         }
-        let (step, fact) = (definition::of(check, result), result.facts.last().and_then(|id| self.evidence.fact(id)));
+        let (step, fact) = (definition::of(result), result.facts.last().and_then(|id| self.evidence.fact(id)));
         let done = step.as_ref().zip(fact).map(|(step, fact)| Done { step, result, fact });
         if done.as_ref().and_then(|done| self.step(done)).is_none() {
             self.script.note(&localized!(

@@ -189,6 +189,7 @@ impl Experiments<'_> {
             title: step.title,
             action: "try".to_owned(),
             definition: None,
+            borrowed_definition: None,
             verdict,
             reason,
             hint: None,

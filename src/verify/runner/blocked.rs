@@ -46,6 +46,7 @@ impl ActiveRun<'_> {
             title: step,
             action: "cluster".to_owned(),
             definition: None,
+            borrowed_definition: None,
             verdict,
             reason: reason.clone(),
             hint: None,

@@ -84,6 +84,7 @@ impl CheckRun<'_> {
             title,
             action: step.action.kind().to_owned(),
             definition: definition::stored(step),
+            borrowed_definition: None,
             verdict: Verdict::Inconclusive,
             reason: left_out.clone(),
             hint: None,

@@ -215,6 +215,7 @@ mod tests {
             title: Text::of(format!("{id} done")),
             action: "sql".to_owned(),
             definition: None,
+            borrowed_definition: None,
             verdict,
             reason,
             hint: None,

@@ -120,7 +120,7 @@ pub fn of_image_size(run: &Run) -> Option<Doubt> {
     let mut nodes = Vec::new();
     for check in run.parts.iter().flat_map(|part| &part.checks) {
         for step in check.steps.iter().filter(|step| step.verdict == Verdict::Fail) {
-            if definition::of(check, step).is_some_and(|step| reads_image_size(&step)) {
+            if definition::of(step).is_some_and(|step| reads_image_size(&step)) {
                 let facts = run.facts.iter().filter(|fact| step.facts.contains(&fact.id));
                 nodes.extend(facts.filter_map(|fact| fact.node.clone()));
             }
