@@ -24,7 +24,24 @@ pub enum Access {
 
 /// Writes `content` to `path`, and waits until the disk has it.
 pub fn replace(path: &Path, content: &[u8], access: Access) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let new = unfinished_file(path, content, access)?;
+    new.as_file().sync_all()?;
+
+    new.persist(path)?;
+    File::open(folder_of(path))?.sync_all()
+}
+
+/// Like [`replace`], but does not wait for the disk. For many files that can be made again after a loss of power.
+pub fn replace_unsynced(path: &Path, content: &[u8], access: Access) -> io::Result<()> {
+    unfinished_file(path, content, access)?.persist(path)?;
+    Ok(())
+}
+
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+fn unfinished_file(path: &Path, content: &[u8], access: Access) -> io::Result<tempfile::NamedTempFile> {
     let mode = match access {
         Access::Mode(mode) => mode,
         Access::PrivateTo { .. } => 0o600,
@@ -32,16 +49,13 @@ pub fn replace(path: &Path, content: &[u8], access: Access) -> io::Result<()> {
 
     let mut builder = tempfile::Builder::new();
     builder.prefix(UNFINISHED_PREFIX).permissions(Permissions::from_mode(mode));
-    let mut new = builder.tempfile_in(folder)?;
+    let mut new = builder.tempfile_in(folder_of(path))?;
     if let Access::PrivateTo { uid, gid } = access {
         fchown(new.as_file(), Some(uid), Some(gid))?;
     }
     // The file itself reports a full disk as the system does, without the random name.
     new.as_file_mut().write_all(content)?;
-    new.as_file().sync_all()?;
-
-    new.persist(path)?;
-    File::open(folder)?.sync_all()
+    Ok(new)
 }
 
 #[cfg(test)]

@@ -1,12 +1,11 @@
 //! Writes the files of a report. Each file is written completely or not at all.
 
-use std::fs;
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use super::files::FileNames;
 use super::{Report, ReportError};
+use labrun_operation::atomic_file::{self, Access};
 
 /// The paths of a written report.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +21,7 @@ pub struct Written {
 /// Writes a report into a run's folder. `report.md` is the language requested last.
 pub fn write(folder: &Path, report: &Report) -> Result<Written, ReportError> {
     for (path, content) in &report.assets {
-        put(&folder.join(path), content)?;
+        put_asset(&folder.join(path), content)?;
     }
     let lang = report.lang.code();
     let written = Written {
@@ -42,22 +41,29 @@ pub fn write(folder: &Path, report: &Report) -> Result<Written, ReportError> {
     Ok(written)
 }
 
-/// Writes to a temporary file and renames it, so that readers never see a partial file and a full disk loses no
-/// existing content.
+/// Replaces a file in one step, so that readers never see a partial file and a full disk loses no existing content. It
+/// returns when the disk has the file.
 pub fn put(path: &Path, content: &[u8]) -> Result<(), ReportError> {
+    let access = prepare(path, content)?;
+    atomic_file::replace(path, content, access).map_err(|source| unwritable(path, source))
+}
+
+/// A report has hundreds of these files, and `labrun report` can write them again, so nobody waits for the disk.
+fn put_asset(path: &Path, content: &[u8]) -> Result<(), ReportError> {
+    let access = prepare(path, content)?;
+    atomic_file::replace_unsynced(path, content, access).map_err(|source| unwritable(path, source))
+}
+
+/// Creates the folder of a file, and returns who may use that file.
+fn prepare(path: &Path, content: &[u8]) -> Result<Access, ReportError> {
     let folder = path.parent().unwrap_or(Path::new("."));
-    let unwritable = |source| ReportError::Unwritable { path: path.to_owned(), source };
-    fs::create_dir_all(folder).map_err(unwritable)?;
-    let mut name = path.file_name().unwrap_or_default().to_owned();
-    name.push(".new");
-    let beside = folder.join(name);
+    fs::create_dir_all(folder).map_err(|source| unwritable(path, source))?;
+
     // The project can have scripts, which its containers run.
-    let mode = if content.starts_with(b"#!") && !folder.ends_with("facts") { 0o777 } else { 0o666 };
-    let created = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&beside);
-    let written = created.and_then(|mut file| file.write_all(content));
-    let written = written.and_then(|()| fs::rename(&beside, path));
-    written.map_err(|source| {
-        let _ = fs::remove_file(&beside);
-        unwritable(source)
-    })
+    let is_script = content.starts_with(b"#!") && !folder.ends_with("facts");
+    Ok(Access::Mode(if is_script { 0o777 } else { 0o666 }))
+}
+
+fn unwritable(path: &Path, source: io::Error) -> ReportError {
+    ReportError::Unwritable { path: path.to_owned(), source }
 }

@@ -14,7 +14,7 @@ pub(crate) mod public_project;
 pub(crate) mod public_topology;
 mod reserve;
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -27,6 +27,7 @@ use self::reserve::{Backed, Reserve};
 use super::Consumer;
 use super::workload::journal::HistoryLog;
 use labrun_lab::localized;
+use labrun_operation::atomic_file::{self, Access};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::folder_link;
 use labrun_record::{Run, Stamped};
@@ -146,21 +147,8 @@ pub fn amend(dir: &Path, run: &Run) -> Result<(), StoreError> {
     written.map_err(|source| StoreError::Io { what: FileAct::Write, path, source })
 }
 
-/// Writes a temporary file, syncs it and renames it, so that a reader sees either the old or the new file.
 fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut new = path.as_os_str().to_owned();
-    new.push(".new");
-    let written = (|| {
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(PRIVATE).open(&new)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        fs::rename(&new, path)
-    })();
-    if written.is_err() {
-        let _ = fs::remove_file(&new);
-    }
-    written?;
-    path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+    atomic_file::replace(path, content, Access::Mode(PRIVATE))
 }
 
 /// Writes every event as a line of JSON. After an error it writes nothing more, so only the last line can be
@@ -247,18 +235,6 @@ mod tests {
         events.receive(&event(3)).unwrap();
         let text = String::from_utf8(events.out.0).unwrap();
         assert_eq!((text.len(), text.lines().count()), (90, 2), "{text}");
-    }
-
-    #[test]
-    fn a_failed_write_keeps_the_old_file_and_removes_the_new_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("run.json");
-        replace(&path, b"old").unwrap();
-        // Every write to this file fails with "No space left on device".
-        std::os::unix::fs::symlink("/dev/full", folder.path().join("run.json.new")).unwrap();
-        assert_eq!(replace(&path, b"new").unwrap_err().kind(), io::ErrorKind::StorageFull);
-        assert_eq!(fs::read(&path).unwrap(), b"old");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
 
     #[test]
