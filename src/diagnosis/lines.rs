@@ -29,9 +29,6 @@ impl Lines {
 /// from Windows, it is the mistake.
 pub fn plain(line: &str) -> String {
     let line = line.trim_end().replace('\r', "\\r").replace('\t', "  ");
-    let mut parts = line.split("\x1b[");
-    let first = parts.next().unwrap_or_default();
-    let rest = parts.map(|part| part.split_once(|c: char| c.is_ascii_alphabetic()).map_or("", |(_, text)| text));
     let reorders_text = |c: &char| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    std::iter::once(first).chain(rest).flat_map(str::chars).filter(|c| !c.is_control() && !reorders_text(c)).collect()
+    console::strip_ansi_codes(&line).chars().filter(|c| !c.is_control() && !reorders_text(c)).collect()
 }

@@ -26,13 +26,3 @@ pub trait Connect: Send + Sync {
         tokio::time::sleep(time).await;
     }
 }
-
-/// A text as a constant, whatever `standard_conforming_strings` is.
-pub(crate) fn literal(text: &str) -> String {
-    format!("E'{}'", text.replace('\\', "\\\\").replace('\'', "''"))
-}
-
-/// A name in quotes.
-pub(crate) fn identifier(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}

@@ -18,6 +18,7 @@ mod ordering;
 pub mod other_data;
 pub mod outputs;
 pub mod parts;
+pub mod random;
 pub mod rows;
 pub mod script;
 pub mod semicolons;

@@ -315,6 +315,14 @@ pub(crate) mod tests {
         let view = ClusterView::assemble(Ok(DcsView { members, ..dcs.clone() }), answers.clone(), None);
         let connect = |node: &str| view.member(node).unwrap().connect.clone();
         assert_eq!((connect("pg-master").as_deref(), connect("pg-slave")), (Some("db-one.lab:6432"), None));
+        for (url, address) in [
+            ("postgres://[::1]:5433/x", Some("[::1]:5433")),
+            ("postgres://h/x", Some("h")),
+            ("postgres://h:99999/x", None),
+        ] {
+            let members = vec![("m".to_owned(), json!({"conn_url": url}))];
+            assert_eq!(DcsView { members, ..dcs.clone() }.connect_address("m").as_deref(), address);
+        }
         let with_user = vec![("m".to_owned(), json!({"conn_url": "postgres://u:p@h:1/x?a=b"}))];
         assert_eq!(DcsView { members: with_user, ..dcs }.connect_address("m").as_deref(), Some("h:1"));
     }

@@ -96,16 +96,11 @@ pub fn printable(text: &str) -> String {
         .collect()
 }
 
-/// Removes the sequences `ESC [ 1;31 m` and `ESC [ K`, with which programs colour their output.
+/// Removes the sequences with which programs colour their output.
 fn without_colours(text: &str) -> String {
-    let mut pieces = text.split("\u{1b}[");
-    let first = pieces.next().unwrap_or_default().to_owned();
-    pieces.fold(first, |all, piece| {
-        match piece.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix(['m', 'K']) {
-            Some(rest) => all + rest,
-            None => all + "\u{1b}[" + piece,
-        }
-    })
+    // Line by line, so that a sequence without an end, as in binary output, does not hide the rest of the text.
+    let lines: Vec<_> = text.split('\n').map(console::strip_ansi_codes).collect();
+    lines.join("\n")
 }
 
 fn longest_run(text: &str, mark: char) -> usize {
@@ -183,6 +178,12 @@ mod tests {
 
     fn words(text: &str) -> Vec<String> {
         text.split_whitespace().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn commands_for_a_terminal_are_removed_without_hiding_later_lines() {
+        assert_eq!(printable("\u{1b}[1;31mred\u{1b}[0m \u{1b}[2Jplain\r\n"), "red plain\n");
+        assert_eq!(printable("a\u{1b}]no end\nb"), "a\nb");
     }
 
     #[test]

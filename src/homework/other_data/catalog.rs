@@ -1,10 +1,10 @@
 //! The tables that two queries read, with their constraints and some of their rows.
 
 use labrun_lab::results::Obstacle;
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 use serde::Deserialize;
 
 use super::sandbox::{Relations, Sandbox};
-use crate::connection::{identifier, literal};
 
 /// The number of real rows from which the rows of a table are made, and the first rows among which they are chosen.
 const SAMPLE: usize = 64;
@@ -157,7 +157,7 @@ impl Relation {
                     continue;
                 }
 
-                let codes = format!("SELECT DISTINCT {} FROM {} ORDER BY 1", identifier(other), key.parent_name);
+                let codes = format!("SELECT DISTINCT {} FROM {} ORDER BY 1", escape_identifier(other), key.parent_name);
                 column.codes = Some(sandbox.run(&codes).await?.rows.into_iter().flatten().flatten().collect());
             }
         }
@@ -177,7 +177,7 @@ impl Table {
     }
 
     pub fn column_list(&self) -> String {
-        let names: Vec<String> = self.columns.iter().map(|column| identifier(&column.name)).collect();
+        let names: Vec<String> = self.columns.iter().map(|column| escape_identifier(&column.name)).collect();
         names.join(", ")
     }
 
@@ -223,7 +223,8 @@ impl Schema {
     ) -> Result<Schema, Obstacle> {
         let Relations { of_model, of_query } = relations;
         let ids: Vec<String> = of_model.iter().chain(of_query).chain(&[0]).map(u32::to_string).collect();
-        let output = sandbox.run(&RELATIONS.replace("$IDS", &ids.join(", ")).replace("$USER", &literal(user))).await?;
+        let output =
+            sandbox.run(&RELATIONS.replace("$IDS", &ids.join(", ")).replace("$USER", &escape_literal(user))).await?;
 
         let mut schema = Schema::default();
         let mut tables = Vec::new();

@@ -8,12 +8,12 @@ use labrun_lab::results::{Obstacle, OtherData, Query};
 
 use super::findings::Finding;
 use super::generator::Generator;
-use super::random::StableHasher;
 use super::sandbox::{Returned, Sandbox, inserts};
 use super::variant::Variant;
 use super::{Trial, Tried, VARIANTS};
 use crate::compare::comparable_rows;
 use crate::lexemes::{has_any, is_repeatable, lexemes};
+use crate::random::StableHasher;
 
 /// The most variants on which a recursive query may not end. Each takes a second.
 const MAX_ENDLESS: usize = 8;

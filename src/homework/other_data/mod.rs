@@ -11,7 +11,6 @@ mod experiment;
 mod findings;
 mod generator;
 mod hints;
-mod random;
 mod records;
 mod sandbox;
 mod values;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use labrun_lab::results::{ExampleTable, Obstacle};
 use labrun_observe::{Room, SqlError, SqlOutput};
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 use tokio::time::Instant;
 
 use super::catalog::{Row, Schema, Table};
@@ -14,7 +15,6 @@ use super::records;
 use super::variant::Variant;
 use crate::Connection;
 use crate::answers::Settings;
-use crate::connection::{identifier, literal};
 use crate::rows::{KEPT, LARGEST, query_of};
 use crate::server::rights_in_copy;
 
@@ -110,13 +110,13 @@ impl<'a> Sandbox<'a> {
                  SAVEPOINT labrun_query; {read_settings}",
                 isolate = include_str!("isolate.sql"),
                 functions = include_str!("functions.sql"),
-                user = identifier(user),
+                user = escape_identifier(user),
                 read_settings = Settings::query(),
             ))
             .await?;
 
         for (name, value) in settings.changed_from(&Settings::of(own_settings)) {
-            self.earlier.push(format!("SELECT pg_catalog.set_config('{name}', {}, true)", literal(value)));
+            self.earlier.push(format!("SELECT pg_catalog.set_config('{name}', {}, true)", escape_literal(value)));
         }
         Ok(())
     }
@@ -146,7 +146,7 @@ impl<'a> Sandbox<'a> {
         let statements =
             [earlier, &[query.to_owned(), "SET LOCAL search_path = pg_catalog, pg_temp".to_owned()]].concat();
         let function = if role == Role::Student { "labrun_student" } else { "labrun_instructor" };
-        let call = format!("SELECT pg_temp.{function}({}, {})", array(&statements), literal(LOCKED));
+        let call = format!("SELECT pg_temp.{function}({}, {})", array(&statements), escape_literal(LOCKED));
         let locked = self.ask(&call, KEPT).await?;
         // This needs a message of its own: the student's query can have changed how the server reads the next one.
         self.run("ROLLBACK TO labrun_query").await?;
@@ -198,7 +198,8 @@ impl<'a> Sandbox<'a> {
         own: Option<&str>,
     ) -> Result<Vec<Option<Vec<Returned>>>, Obstacle> {
         let width = queries.len() + usize::from(own.is_some());
-        let arguments = format!("{}, {}, {}", array(queries), array(&self.earlier), own.map_or("NULL".into(), literal));
+        let arguments =
+            format!("{}, {}, {}", array(queries), array(&self.earlier), own.map_or("NULL".into(), escape_literal));
         let mut all = Vec::new();
         while all.len() < variants.len() {
             let rest = variants[all.len()..].join(",");
@@ -224,7 +225,7 @@ impl<'a> Sandbox<'a> {
 
     /// The rows that a table has now.
     pub async fn content(&self, table: &Table, columns: &[&str]) -> Result<ExampleTable, Obstacle> {
-        let columns: Vec<String> = columns.iter().map(|name| identifier(name)).collect();
+        let columns: Vec<String> = columns.iter().map(|name| escape_identifier(name)).collect();
         let output = self.run(&format!("SELECT {} FROM {}", columns.join(", "), table.name)).await?;
         Ok(ExampleTable { name: table.name.clone(), content: query_of("", &output) })
     }
@@ -237,7 +238,7 @@ fn returned(cell: Option<String>) -> Returned {
 }
 
 fn array(texts: &[String]) -> String {
-    let texts: Vec<String> = texts.iter().map(|text| literal(text)).collect();
+    let texts: Vec<String> = texts.iter().map(|text| escape_literal(text)).collect();
     format!("ARRAY[{}]::text[]", texts.join(","))
 }
 
@@ -248,14 +249,15 @@ fn insert_head(table: &Table) -> String {
 fn tuples(rows: &[Row]) -> Vec<String> {
     let mut tuples = Vec::new();
     for row in rows {
-        let values: Vec<String> = row.iter().map(|cell| cell.as_deref().map_or("NULL".to_owned(), literal)).collect();
+        let values: Vec<String> =
+            row.iter().map(|cell| cell.as_deref().map_or("NULL".to_owned(), escape_literal)).collect();
         tuples.push(format!("({})", values.join(",")));
     }
     tuples
 }
 
 fn fill_call(table: &Table, rows: &[Row]) -> String {
-    format!("pg_temp.labrun_fill({}, {})", literal(&insert_head(table)), array(&tuples(rows)))
+    format!("pg_temp.labrun_fill({}, {})", escape_literal(&insert_head(table)), array(&tuples(rows)))
 }
 
 /// The statements that store a variant, as one constant.
@@ -264,5 +266,5 @@ pub(super) fn inserts(schema: &Schema, variant: &Variant) -> String {
     for (table, rows) in schema.tables.iter().zip(&variant.tables).filter(|(_, rows)| !rows.is_empty()) {
         statements += &format!("{}{};", insert_head(table), tuples(rows).join(","));
     }
-    literal(&statements)
+    escape_literal(&statements)
 }

@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use postgres_protocol::escape::{escape_identifier, escape_literal};
+
 use super::tokens::{is_name_part, span};
 
 /// The most bytes that a script can store in variables and insert from them. A few lines can double a text again and again.
@@ -75,11 +77,8 @@ impl Variables {
         let text = match reference.form {
             Form::IsDefined => if value.is_some() { "TRUE" } else { "FALSE" }.to_owned(),
             Form::Plain => value?.clone(),
-            Form::Identifier => format!("\"{}\"", value?.replace('"', "\"\"")),
-            Form::Literal => {
-                let prefix = if value?.contains('\\') { " E" } else { "" };
-                format!("{prefix}'{}'", value?.replace('\'', "''").replace('\\', "\\\\"))
-            }
+            Form::Identifier => escape_identifier(value?),
+            Form::Literal => escape_literal(value?),
         };
         self.bytes += text.len();
         Some(text)

@@ -13,10 +13,10 @@ use std::time::Duration;
 use labrun_observe::sql::Login;
 use labrun_observe::{Sql, SqlError};
 use labrun_topology::Credentials;
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 pub(crate) use self::shared::Memo;
 pub use self::shared::{Shared, TimedOutput};
-use crate::connection::{identifier, literal};
 
 /// The name of the database in which a student's file runs.
 pub const COPY: &str = "labrun_copy";
@@ -54,7 +54,7 @@ pub(crate) fn rights_in_copy(user: &str) -> String {
 }
 
 fn for_role(statement: &str, user: &str) -> String {
-    statement.replace("$READS_EVERYTHING", include_str!("reads_everything.sql")).replace("$USER", &literal(user))
+    statement.replace("$READS_EVERYTHING", include_str!("reads_everything.sql")).replace("$USER", &escape_literal(user))
 }
 
 /// A server whose database can be copied for each student.
@@ -113,7 +113,7 @@ impl ClassServer {
             session.run(&format!("ALTER SYSTEM SET {setting}")).await?;
         }
         session.run("SELECT pg_reload_conf()").await?;
-        session.run(&format!("CREATE DATABASE {TEMPLATE} TEMPLATE {}", identifier(database))).await?;
+        session.run(&format!("CREATE DATABASE {TEMPLATE} TEMPLATE {}", escape_identifier(database))).await?;
 
         let in_template = Sql::connect_to((address, TEMPLATE), superuser, LIMIT).await?;
         in_template.run(&rights_in_copy(user)).await?;
@@ -147,7 +147,7 @@ impl ClassServer {
     /// Opens that copy for a student.
     pub async fn open_copy(&self) -> Result<StudentCopy, SqlError> {
         // A copy gets neither the settings of its original, such as `search_path`, nor the rights on it.
-        let of_lab = literal(&self.database);
+        let of_lab = escape_literal(&self.database);
         self.superuser
             .run(&format!(
                 "ALTER DATABASE {NEXT} RENAME TO {COPY}; ALTER DATABASE {COPY} ALLOW_CONNECTIONS true;

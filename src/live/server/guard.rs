@@ -5,7 +5,6 @@
 //! (DNS rebinding), and cannot send a request in the name of the user.
 
 use std::fmt;
-use std::io::Read;
 use std::net::IpAddr;
 
 use hyper::header::{HOST, HeaderMap, ORIGIN};
@@ -54,7 +53,7 @@ impl Token {
     /// A new random token.
     pub fn random() -> std::io::Result<Token> {
         let mut bytes = [0; 16];
-        std::fs::File::open("/dev/urandom")?.read_exact(&mut bytes)?;
+        getrandom::fill(&mut bytes)?;
         Ok(Token(bytes.iter().map(|byte| format!("{byte:02x}")).collect()))
     }
 

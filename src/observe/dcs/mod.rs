@@ -67,10 +67,14 @@ impl DcsView {
     /// A member's address: `host:port` of its `conn_url`.
     pub fn connect_address(&self, member: &str) -> Option<String> {
         let (_, key) = self.members.iter().find(|(name, _)| name == member)?;
-        let (_, rest) = key.get("conn_url")?.as_str()?.split_once("://")?;
-        let authority = rest.split(['/', '?']).next()?;
-        let address = authority.rsplit_once('@').map_or(authority, |(_, address)| address);
-        (!address.is_empty()).then(|| address.to_owned())
+        let url: hyper::Uri = key.get("conn_url")?.as_str()?.parse().ok()?;
+        let authority = url.authority()?;
+        match authority.port() {
+            Some(port) => Some(format!("{}:{port}", authority.host())),
+            None if authority.as_str().ends_with(authority.host()) => Some(authority.host().to_owned()),
+            // The host alone would look like a valid address.
+            None => None,
+        }
     }
 
     /// Whether the dynamic configuration makes this a standby cluster.

@@ -10,9 +10,9 @@ use std::collections::{BTreeSet, HashSet};
 use self::style::Style;
 use super::catalog::{Reference, Row, Schema, Table};
 use super::hints::{Hints, unify_spelling};
-use super::random::Random;
 use super::values::{Values, new_key};
 use super::variant::{Variant, key_of};
+use crate::random::Random;
 
 /// How often other values are tried for a row whose key exists already.
 const ATTEMPTS: usize = 4;

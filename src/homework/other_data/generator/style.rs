@@ -1,8 +1,8 @@
 //! What a variant is meant to have: duplicates, NULL, rows without partners, or a group of an exact size.
 
 use super::super::catalog::{Row, Schema};
-use super::super::random::Random;
 use super::super::values::Values;
+use crate::random::Random;
 
 /// The first variants have no added NULL. A difference there is the clearest example.
 const WITHOUT_NULLS: usize = 24;

@@ -3,6 +3,7 @@
 
 mod plan;
 
+use std::hash::Hasher;
 use std::time::Duration;
 
 use serde_json::json;
@@ -12,6 +13,7 @@ use self::plan::plan;
 use super::{ActionResult, Attempt, Caveat, CheckEnv, Reply, Trouble};
 use crate::attempt::lost_result;
 use crate::{Observation, TypedResult};
+use labrun_homework::random::StableHasher;
 use labrun_lab::model::{ChaosStep, FaultKind, FaultStep, Lang, Span};
 use labrun_lab::results::{ChaosResult, FaultResult, InjectedFault, PlannedFault, SkippedFault};
 use labrun_record::Source;
@@ -110,5 +112,7 @@ async fn hold(
 
 /// A seed for a run that does not set one.
 fn seed_of(run: &str) -> u64 {
-    run.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+    let mut hasher = StableHasher::default();
+    hasher.write(run.as_bytes());
+    hasher.finish()
 }

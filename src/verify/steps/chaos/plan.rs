@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::deadlines::millis;
+use labrun_homework::random::Random;
 use labrun_lab::Text;
 use labrun_lab::model::{ChaosStep, FaultKind};
 use labrun_lab::results::PlannedFault;
@@ -21,7 +22,7 @@ const MOST_LOSS: u64 = 10;
 /// The schedule.
 pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<PlannedFault>, Text> {
     let mix = step.faults()?;
-    let mut random = Random(seed);
+    let mut random = Random::seeded(seed);
     let end = millis(step.duration.0);
     let (hold, calm) = (millis(step.hold.map_or(HOLD, |span| span.0)), millis(step.calm.map_or(CALM, |span| span.0)));
     let mut planned = Vec::new();
@@ -36,7 +37,7 @@ pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<PlannedFault>, Text> {
 
 fn draw(mix: &[(FaultKind, u32)], at_ms: u64, hold: u64, random: &mut Random) -> PlannedFault {
     let all: u64 = mix.iter().map(|(_, weight)| u64::from(*weight)).sum();
-    let mut left = random.below(all);
+    let mut left = random.below_u64(all);
     let kind = mix.iter().find(|(_, weight)| {
         let here = left < u64::from(*weight);
         left = left.saturating_sub(u64::from(*weight));
@@ -56,28 +57,7 @@ fn draw(mix: &[(FaultKind, u32)], at_ms: u64, hold: u64, random: &mut Random) ->
         to: to.map(str::to_owned),
         hold_ms: if momentary { 0 } else { random.between(LEAST_MS, hold) },
         delay_ms: if is_slow { random.between(50, SLOWEST_MS) } else { 0 },
-        loss: if is_slow { u8::try_from(random.below(MOST_LOSS + 1)).unwrap_or(0) } else { 0 },
-    }
-}
-
-/// splitmix64: small, and the same on every machine.
-struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    fn below(&mut self, bound: u64) -> u64 {
-        self.next() % bound.max(1)
-    }
-
-    fn between(&mut self, least: u64, most: u64) -> u64 {
-        least + self.below(most.saturating_sub(least) + 1)
+        loss: if is_slow { u8::try_from(random.below_u64(MOST_LOSS + 1)).unwrap_or(0) } else { 0 },
     }
 }
 
