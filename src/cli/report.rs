@@ -76,64 +76,52 @@ impl Args {
     fn write_from_run(&self, globals: &Globals) -> Result<u8, CliError> {
         let folder = folder(globals, self.run.as_deref())?;
         let mut run = labrun_report::read_run(&folder)?;
-        let found = lab_of_run::templates(&mut run, &folder, self.lab.as_deref())?;
+
+        // A format for another program is made from the run alone, so it needs no templates and no report.
+        let printed_format = self.format.filter(|format| *format != Format::Pdf);
+        if printed_format.is_none() || self.hand_in.to.is_some() || self.complete {
+            self.write_reports(globals, &mut run, &folder, printed_format.is_none())?;
+        }
+        if let Some(format) = printed_format {
+            print_results(&run, format)?;
+        }
+        Ok(exit::OK)
+    }
+
+    /// Writes the reports that the options ask for. Unless it `prints_paths`, the run's own report is not among them.
+    fn write_reports(
+        &self,
+        globals: &Globals,
+        run: &mut Run,
+        folder: &Path,
+        prints_paths: bool,
+    ) -> Result<(), CliError> {
+        let found = lab_of_run::templates(run, folder, self.lab.as_deref())?;
         let kept = match found {
             Some(_) => None,
-            None => self.without_templates(&run, &folder)?,
+            None => self.without_templates(run, folder)?,
         };
         let templates = found.unwrap_or_else(Templates::builtin);
+
         if let Some(to) = &self.hand_in.to {
-            let saved = self.hand_in.names.write(to, &run, &templates, self.format == Some(Format::Pdf))?;
-            if matches!(self.format, None | Some(Format::Pdf)) {
+            let saved = self.hand_in.names.write(to, run, &templates, self.format == Some(Format::Pdf))?;
+            if prints_paths {
                 hand_in::print_paths(globals, &saved)?;
-                return Ok(exit::OK);
             }
+            return Ok(());
         }
-        let written = kept.map_or_else(|| write(&run, &folder, locale::lang(), &templates), Ok);
+
         if self.complete {
-            let rendered = labrun_report::render(&run, run.lab.language(locale::lang()), &templates)?;
-            let complete = labrun_report::write(&folder.join("complete"), &rendered)?;
-            let file = complete.markdown.display();
-            output::message!(
-                "{}",
-                localized!("полный отчёт, не для студентов: {}", "complete report, not for students: {}", file)
-            );
+            write_complete(run, folder, &templates)?;
         }
-        let Some(format) = self.format else {
-            print_paths(globals, &written?)?;
-            return Ok(exit::OK);
-        };
-        let (run, lang) = (labrun_report::for_students(&run), run.lab.language(locale::lang()));
-        if let (Format::Gradescope | Format::Classroom50, Some(why)) =
-            (format, outputs::grading::why_without_grade(&run, lang))
-        {
-            return Err(ReportError::NoGrade { why }.into());
+        if prints_paths {
+            let written = match kept {
+                Some(kept) => kept,
+                None => write(run, folder, locale::lang(), &templates)?,
+            };
+            print_paths(globals, &written)?;
         }
-        let printed = match format {
-            // It requires `--to`, and was written above.
-            Format::Pdf => return Ok(exit::OK),
-            Format::Junit => outputs::junit::junit(&run, lang),
-            Format::Tap => outputs::tap::tap(&run, lang),
-            Format::Github => outputs::github::summary(&run, lang),
-            Format::Gradescope => outputs::grading::gradescope(&run, lang),
-            Format::Prairielearn => outputs::grading::prairielearn(&run, lang),
-            Format::Classroom50 => outputs::grading::classroom50(&run, lang, |name| std::env::var(name).ok())
-                .map_err(ReportError::NoJob)?,
-        };
-        match written {
-            Err(CliError::Report(error @ ReportError::Unwritable { .. })) => {
-                output::message!(
-                    "{}",
-                    localized!(
-                        "примечание: файлы отчёта не обновлены: {error}",
-                        "note: the report's files were not updated: {error}"
-                    )
-                );
-            }
-            written => drop(written?),
-        }
-        output::print(&printed)?;
-        Ok(exit::OK)
+        Ok(())
     }
 
     /// The built-in templates could give a worse report than the one that exists, so nothing is replaced. Returns the report
@@ -165,6 +153,43 @@ impl Args {
         );
         Ok(kept)
     }
+}
+
+/// Writes the report with the details of hidden checks.
+fn write_complete(run: &Run, folder: &Path, templates: &Templates) -> Result<(), CliError> {
+    let rendered = labrun_report::render(run, run.lab.language(locale::lang()), templates)?;
+    let complete = labrun_report::write(&folder.join("complete"), &rendered)?;
+    let file = complete.markdown.display();
+    output::message!(
+        "{}",
+        localized!("полный отчёт, не для студентов: {}", "complete report, not for students: {}", file)
+    );
+    Ok(())
+}
+
+/// Prints the results for another program.
+fn print_results(run: &Run, format: Format) -> Result<(), CliError> {
+    let lang = run.lab.language(locale::lang());
+    let run = labrun_report::for_students(run);
+    if matches!(format, Format::Gradescope | Format::Classroom50)
+        && let Some(why) = outputs::grading::why_without_grade(&run, lang)
+    {
+        return Err(ReportError::NoGrade { why }.into());
+    }
+
+    let printed = match format {
+        // It is a file in the folder of `--to`.
+        Format::Pdf => return Ok(()),
+        Format::Junit => outputs::junit::junit(&run, lang),
+        Format::Tap => outputs::tap::tap(&run, lang),
+        Format::Github => outputs::github::summary(&run, lang),
+        Format::Gradescope => outputs::grading::gradescope(&run, lang),
+        Format::Prairielearn => outputs::grading::prairielearn(&run, lang),
+        Format::Classroom50 => {
+            outputs::grading::classroom50(&run, lang, |name| std::env::var(name).ok()).map_err(ReportError::NoJob)?
+        }
+    };
+    output::print(&printed)
 }
 
 /// The folder of the selected run. Runs are kept when their deployment is removed.

@@ -31,7 +31,18 @@ fn a_format_that_is_only_printed_needs_no_writable_folder() {
         let (code, out, err) = labrun(&["report", "./", "--format", format], run.path());
         assert_eq!(code, Some(0), "{format}: {err}");
         assert!(out.starts_with(begins), "{format}: {out}");
-        assert!(err.contains("the report's files were not updated: cannot write"), "{format}: {err}");
+        assert_eq!(err, "", "{format}");
+    }
+}
+
+#[test]
+fn a_format_that_is_only_printed_writes_no_report() {
+    let dir = tempfile::tempdir().expect("a folder");
+    fs::write(dir.path().join("run.json"), serde_json::to_vec(&fixture::passed()).expect("JSON")).expect("written");
+    for format in ["tap", "junit", "github", "gradescope", "prairielearn"] {
+        let (code, _, err) = labrun(&["report", "./", "--format", format], dir.path());
+        assert_eq!(code, Some(0), "{format}: {err}");
+        assert_eq!(fs::read_dir(dir.path()).expect("listed").count(), 1, "{format}");
     }
 }
 
