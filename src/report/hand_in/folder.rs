@@ -2,8 +2,10 @@
 //!
 //! The folder has the checksums of what labrun wrote last. A file with another checksum belongs to the student. If such a
 //! file would have to change, nothing is written: the README of one run must not link to the evidence of another.
+//!
+//! While a file is replaced, the list has its old and its new checksum. So labrun knows its own file wherever it was stopped.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -29,7 +31,7 @@ pub fn save(path: &Path, report: &HandIn) -> Result<Saved, ReportError> {
     let files = report.files();
     let files: Vec<_> = files.iter().map(|(name, text)| (name.as_str(), text.as_bytes())).collect();
     let mut folder = Folder::open(path)?;
-    let is_another_report = files.iter().any(|(name, content)| !folder.has_written(name, content));
+    let is_another_report = files.iter().any(|(name, content)| !folder.has_finished(name, content));
     let kept = folder.write(&files)?;
     if is_another_report {
         folder.remove_all_but(&files)?;
@@ -61,8 +63,8 @@ pub fn ensure_replaceable(path: &Path) -> Result<(), ReportError> {
 
 pub(super) struct Folder<'p> {
     path: &'p Path,
-    /// The checksum of each file that labrun has written.
-    written: BTreeMap<String, String>,
+    /// The checksum of each file that labrun has written. A file has several if labrun has not finished replacing it.
+    written: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl<'p> Folder<'p> {
@@ -70,7 +72,12 @@ impl<'p> Folder<'p> {
         let list = read(&path.join(CHECKSUMS))?.unwrap_or_default();
         let list = String::from_utf8_lossy(&list);
         let entries = list.lines().filter_map(|line| line.split_once("  ")).filter(|(_, name)| is_of_a_report(name));
-        Ok(Folder { path, written: entries.map(|(sum, name)| (name.to_owned(), sum.to_owned())).collect() })
+
+        let mut folder = Folder { path, written: BTreeMap::new() };
+        for (sum, name) in entries {
+            folder.add_checksum(name, sum.to_owned());
+        }
+        Ok(folder)
     }
 
     /// Writes all files or none, and returns those that keep the student's edits.
@@ -79,7 +86,7 @@ impl<'p> Folder<'p> {
         for &(name, content) in files {
             match read(&self.path.join(name))? {
                 Some(found) if checksum(&found) == checksum(content) => {}
-                Some(_) if self.has_written(name, content) => kept.push(name.to_owned()),
+                Some(_) if self.has_finished(name, content) => kept.push(name.to_owned()),
                 Some(found) if !self.has_written(name, &found) => conflicts.push(name.to_owned()),
                 _ => outdated.push((name, content)),
             }
@@ -87,16 +94,37 @@ impl<'p> Folder<'p> {
         if !conflicts.is_empty() {
             return Err(ReportError::WouldOverwrite { folder: self.path.to_owned(), files: conflicts });
         }
+
+        // If the disk becomes full after a file is replaced, the next call must not take that file for the student's.
+        if !outdated.is_empty() {
+            for &(name, content) in &outdated {
+                self.add_checksum(name, checksum(content));
+            }
+            self.store()?;
+        }
         for (name, content) in outdated {
             put(&self.path.join(name), content)?;
         }
-        self.written.extend(files.iter().map(|(name, content)| ((*name).to_owned(), checksum(content))));
+
+        for &(name, content) in files {
+            self.written.insert(name.to_owned(), BTreeSet::from([checksum(content)]));
+        }
         self.store()?;
         Ok(kept)
     }
 
+    fn add_checksum(&mut self, name: &str, sum: String) {
+        self.written.entry(name.to_owned()).or_default().insert(sum);
+    }
+
+    /// Whether this content of the file is labrun's.
     fn has_written(&self, name: &str, content: &[u8]) -> bool {
-        self.written.get(name) == Some(&checksum(content))
+        self.written.get(name).is_some_and(|sums| sums.contains(&checksum(content)))
+    }
+
+    /// Whether it is also the last one, so that any other content is an edit of this one.
+    fn has_finished(&self, name: &str, content: &[u8]) -> bool {
+        self.written.get(name).is_some_and(|sums| sums.len() == 1 && sums.contains(&checksum(content)))
     }
 
     fn remove_all_but(&mut self, files: &[(&str, &[u8])]) -> Result<(), ReportError> {
@@ -112,7 +140,10 @@ impl<'p> Folder<'p> {
     }
 
     fn store(&self) -> Result<(), ReportError> {
-        let lines: String = self.written.iter().map(|(name, sum)| format!("{sum}  {name}\n")).collect();
+        let mut lines = String::new();
+        for (name, sums) in &self.written {
+            lines.extend(sums.iter().map(|sum| format!("{sum}  {name}\n")));
+        }
         put(&self.path.join(CHECKSUMS), lines.as_bytes())
     }
 }
@@ -133,5 +164,55 @@ fn read(path: &Path) -> Result<Option<Vec<u8>>, ReportError> {
     match fs::read(path) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
         content => content.map(Some).map_err(|source| ReportError::unreadable(path, source)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use super::*;
+
+    fn write(path: &Path, files: &[(&str, &str)]) -> Result<Vec<String>, ReportError> {
+        let files: Vec<_> = files.iter().map(|(name, text)| (*name, text.as_bytes())).collect();
+        Folder::open(path)?.write(&files)
+    }
+
+    /// A folder in which the second report has replaced the README, but not yet the evidence.
+    fn interrupted() -> tempfile::TempDir {
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), &[(README, "first"), (EVIDENCE, "first")]).unwrap();
+
+        // This file stands where the picture needs a folder.
+        fs::write(dir.path().join("images"), "").unwrap();
+        let second = write(dir.path(), &[(README, "second"), ("images/a.svg", "second"), (EVIDENCE, "second")]);
+        assert_matches!(second, Err(ReportError::Unwritable { .. }));
+        fs::remove_file(dir.path().join("images")).unwrap();
+        dir
+    }
+
+    #[test]
+    fn the_files_of_an_unfinished_report_are_replaced() {
+        for next in ["first", "second", "third"] {
+            let dir = interrupted();
+            ensure_replaceable(dir.path()).unwrap();
+
+            assert!(write(dir.path(), &[(README, next), (EVIDENCE, next)]).unwrap().is_empty());
+
+            for name in [README, EVIDENCE] {
+                assert_eq!(fs::read_to_string(dir.path().join(name)).unwrap(), next);
+                assert!(Folder::open(dir.path()).unwrap().has_finished(name, next.as_bytes()));
+            }
+        }
+    }
+
+    #[test]
+    fn an_edit_of_the_old_file_is_not_kept_as_a_part_of_the_new_report() {
+        let dir = interrupted();
+        fs::write(dir.path().join(EVIDENCE), "first, edited").unwrap();
+
+        let again = write(dir.path(), &[(README, "second"), (EVIDENCE, "second")]);
+
+        assert_matches!(again, Err(ReportError::WouldOverwrite { files, .. }) if files == [EVIDENCE]);
     }
 }
