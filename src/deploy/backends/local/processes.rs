@@ -47,7 +47,7 @@ pub fn is_postmaster(pid: i32) -> bool {
 
 /// Whether it is stopped by a signal or a debugger.
 fn is_stopped(pid: i32) -> bool {
-    matches!(supervisor::state_of(pid), Some('T' | 't'))
+    matches!(labrun_supervise::state(pid), Some('T' | 't'))
 }
 
 #[cfg(test)]

@@ -203,13 +203,7 @@ pub fn thaw(dir: &Path) -> Result<(), DeployError> {
 
 /// Whether a process is stopped (`T`) or a zombie, so that it does not run.
 fn is_stopped(pid: i32) -> bool {
-    matches!(state_of(pid), None | Some('T' | 't' | 'Z' | 'X'))
-}
-
-/// The state in proc(5)'s `stat`. It follows the name, which can contain spaces and parentheses.
-pub fn state_of(pid: i32) -> Option<char> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    stat.rsplit(')').next()?.trim_start().chars().next()
+    matches!(labrun_supervise::state(pid), None | Some('T' | 't' | 'Z' | 'X'))
 }
 
 /// Signals a process; no error if it no longer exists.

@@ -73,9 +73,14 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
     };
     let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(damaged)?;
     let encoding = names::guess_encoding(archive.file_names_raw());
+    let is_latin = [encoding_rs::WINDOWS_1252, encoding_rs::WINDOWS_1250].contains(&encoding);
     for place in 0..archive.len() {
         let mut file = archive.by_index(place).map_err(damaged)?;
-        let name = names::decoded(file.name_raw(), || encoding);
+        let name = match file.name() {
+            // The Latin names of a zip are in the format's own code page 437, which encoding_rs lacks.
+            Ok(name) if is_latin && str::from_utf8(file.name_raw()).is_err() => String::from(name),
+            _ => names::decoded(file.name_raw(), || encoding),
+        };
         if file.is_dir() {
             create_folder(folder, &name, budget)?;
         }

@@ -162,6 +162,15 @@ mod tests {
     }
 
     #[test]
+    fn latin_names_of_a_zip_are_in_its_own_code_page() {
+        let mut packed = zip(&[("lab/Andr?.txt", b"")]);
+        while let Some(at) = packed.windows(5).position(|bytes| bytes == b"Andr?") {
+            packed[at + 4] = 0x82;
+        }
+        assert_eq!(unpacked("a.zip", &packed).unwrap(), ["lab/André.txt"]);
+    }
+
+    #[test]
     fn the_code_page_of_names_is_guessed_from_all_of_them() {
         // By itself, the first name would be read as Windows-1252.
         let names = ["в.sql", "Работа/ответы.txt"];
