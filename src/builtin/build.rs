@@ -1,6 +1,6 @@
 //! Writes the table of the built-in files.
 
-#[path = "../lab/source_files.rs"]
+#[path = "../lab/files/source_files.rs"]
 mod source_files;
 
 use std::path::Path;

@@ -9,11 +9,11 @@ use serde_json::{Map, Value};
 
 use crate::design::routes::Route;
 use crate::design::{Design, Member, SyncMode};
+use crate::expr::types::{Type, field};
 use crate::kinds::postgres::effective::delayed_standbys;
 use crate::model::{Expects, LabFile, ReplicationMode};
 use crate::settings::{self, at};
-use crate::types::{Type, field};
-use crate::{clusters, entry_points, released};
+use crate::{clusters, entry_points};
 
 /// The value of `topology`.
 #[derive(Debug, Clone, Serialize)]
@@ -144,7 +144,7 @@ impl Declared {
             first_node: members.first().map(|member| member.node.clone()).unwrap_or_default(),
         };
         // What the lab expects of its start says nothing about a mode that its steps choose.
-        match expects(lab).filter(|_| !changes.contains_key("synchronous_mode")) {
+        match lab.expects.filter(|_| !changes.contains_key("synchronous_mode")) {
             Some(expects) => declared.with(expects),
             None => declared,
         }
@@ -184,11 +184,6 @@ impl Declared {
             _ => self.obstacle.as_ref().map(|(node, tag)| (node.as_str(), vec!["tags", tag])),
         }
     }
-}
-
-/// What the lab expects although its topology says otherwise.
-pub(crate) fn expects(lab: &LabFile) -> Option<Expects> {
-    lab.expects.or_else(|| released::expects(lab))
 }
 
 /// Whether a node belongs to another cluster that is not a standby cluster.

@@ -1,67 +1,55 @@
-//! The lab format: the model of `lab.yaml`, validation, diagnostics and the JSON Schema.
+//! The lab format: the model of `lab.yaml`, its validation and its JSON Schema.
 
 pub mod answers;
 pub mod catalogue;
-mod check_texts;
-pub mod clusters;
-pub mod damage;
 pub mod declared;
 pub mod design;
-pub mod diagnostic;
-pub mod dockerfile;
-pub mod encoding;
-pub mod expr;
-mod extend;
-pub mod fault_table;
-mod for_projects;
-pub mod in_place;
-pub mod indentation;
+mod duration;
+mod faults;
+mod files;
 mod init;
-pub mod kinds;
-pub mod library;
 mod load;
 mod meaning;
 pub mod model;
-mod naming;
-pub mod on_disk;
+mod one_of;
 pub mod order;
-pub mod patroni_keys;
-pub mod places;
-mod released;
-mod resolve;
 pub mod results;
 pub mod schema;
-pub mod secrets;
-pub mod settings;
-mod shape;
-mod short;
-mod source_files;
-mod standby_clusters;
 pub mod steps;
-pub mod stores;
-pub mod students_copy;
 pub mod templates;
+mod topology;
 pub mod types;
 mod valid;
 mod validate;
-pub mod yaml;
 
-pub use diagnostic::{Code, Diagnostic, LabError};
-pub use extend::included_check;
-pub use for_projects::for_projects;
-pub use init::{FOR_GRADING, NewFile, REFERENCE, add_to_folder, init, into_new_folder, name_of, valid_name, write_lab};
-pub use kinds::haproxy::entry_points;
-pub use kinds::pgbouncer::pooler;
+pub use faults::table as fault_table;
+pub use files::library::Library;
+pub use files::new_folder::{NewFile, add_to_folder, into_new_folder};
+pub use files::{dockerfile, encoding, library, on_disk};
+pub use init::{FOR_GRADING, REFERENCE, init, name_of, students_copy, valid_name, write_lab};
+pub use labrun_expr as expr;
 pub use labrun_formats::health_path::HealthPath;
 pub use labrun_locale as locale;
 pub use labrun_locale::{Bilingual, Text, bilingual, localized, text};
-pub use library::Library;
-pub use load::{load, load_changed, load_text, load_text_in, on_topology, with_checks_of};
-pub use meaning::{ADDED_FIELDS, MAX_NODES, RESERVED, ROLES, project_files, reserved_roles};
-pub use naming::with_topology;
-pub use released::check_as_run;
+pub use labrun_yaml as yaml;
+pub use labrun_yaml::diagnostic::{Code, Diagnostic, LabError};
+pub use labrun_yaml::{diagnostic, indentation, secrets};
+pub use load::{
+    for_projects, included_check, load, load_changed, load_text, load_text_in, on_topology, with_checks_of,
+    with_topology,
+};
+pub use meaning::{MAX_NODES, RESERVED, ROLES, reserved_roles};
+pub use model::in_place;
+pub use steps::damage;
+pub use topology::kinds::haproxy::entry_points;
+pub use topology::kinds::pgbouncer::pooler;
+pub use topology::kinds::project_files;
+pub use topology::{clusters, kinds, patroni_keys, places, settings, stores};
+pub use valid::resolve::check_as_run;
 pub use valid::{Check, ChecksFrom, Lab, Loaded, Part};
 pub use validate::{Kind, Validation, validate};
 
+#[cfg(test)]
+mod expression_tests;
 #[cfg(test)]
 mod tests;

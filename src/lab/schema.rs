@@ -1,10 +1,10 @@
 //! The JSON Schemas of labs and checks, derived from the model. Editors use them for completion and validation, and
-//! `super::shape` validates with them. They are committed as `schema/lab.schema.json` and `schema/check.schema.json`.
+//! `load::shape` validates with them. They are committed as `schema/lab.schema.json` and `schema/check.schema.json`.
 
 use std::sync::LazyLock;
 
+use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 use super::model::{CheckFile, LabFile};
@@ -97,29 +97,6 @@ fn drop_null(map: &mut Map<String, Value>) {
             map.extend(only.into_iter().filter(|(key, _)| !(described && key == "description")));
         }
     }
-}
-
-/// For types that require exactly one of several keys: turns the keys into normal properties, so that unknown keys are
-/// rejected and editors complete all keys.
-pub(super) fn exactly_one(schema: &mut Schema) {
-    let Some(map) = schema.as_object_mut() else { return };
-    let Some(Value::Array(choices)) = map.remove("oneOf") else { return };
-    let mut required = Vec::new();
-    let mut properties = map.get("properties").and_then(Value::as_object).cloned().unwrap_or_default();
-    for choice in &choices {
-        for (key, value) in choice["properties"].as_object().into_iter().flatten() {
-            let mut value = value.clone();
-            if let (Some(about), Value::Object(value)) = (choice.get("description"), &mut value) {
-                value.insert("description".to_owned(), about.clone());
-            }
-            properties.insert(key.clone(), value);
-            required.push(json!({"required": [key]}));
-        }
-    }
-    map.insert("type".to_owned(), json!("object"));
-    map.insert("properties".to_owned(), Value::Object(properties));
-    map.insert("oneOf".to_owned(), Value::Array(required));
-    map.insert("additionalProperties".to_owned(), json!(false));
 }
 
 #[cfg(test)]

@@ -77,7 +77,7 @@ pub fn validate(source: &str) -> Validation {
                 locale::counted(file.questions.len(), ["вопрос", "вопроса", "вопросов"], ["question", "questions"]),
             ];
             let mut summary = text!("лабораторная {}: {}", "lab {}: {}", file.name, Text::join(&counts, ", "));
-            if file.expects.is_none() && file.topology.dcs().is_some() && crate::released::expects(file).is_some() {
+            if file.expects.is_some() && file.topology.dcs().is_some() && !has_key(&found.file, "expects") {
                 summary = text!(
                     "{summary}; это задание курса без `expects`, поэтому параметры проверок не следуют за топологией",
                     "{summary}; a course's task without `expects`, so its checks do not follow its topology"
@@ -110,6 +110,10 @@ impl Validation {
         let sound = diagnostics.iter().all(|finding| finding.warning);
         Self { source: source.to_owned(), kind, summary: summary.filter(|_| sound), diagnostics }
     }
+}
+
+fn has_key(file: &Arc<File>, key: &str) -> bool {
+    yaml::parse(file).is_ok_and(|tree| tree.get(key).is_some())
 }
 
 /// Whether a file is a check, according to its keys.

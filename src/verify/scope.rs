@@ -9,12 +9,12 @@
 //! | `nodes.NAME` | a node's address and folders; a captured value named `nodes` hides it |
 //! | `workload.NAME.PATH.acked` (`.rejected`, `.indeterminate`, `.acked_after_fault`) | the counts of a workload so far |
 //! | `NAME` | a value captured by an earlier step of this check |
-//! | `result.FIELD`, and `FIELD` by itself | this step's result; it hides a captured value with the same name, except `ADDED_FIELDS` |
+//! | `result.FIELD`, and `FIELD` by itself | this step's result; it hides a captured value with the same name |
 
 use indexmap::IndexMap;
 use serde_json::{Map, Value, json};
 
-use labrun_lab::{ADDED_FIELDS, RESERVED};
+use labrun_lab::RESERVED;
 
 /// The values for the expressions of a check, except for the step's own result.
 #[derive(Debug, Clone, Default)]
@@ -55,9 +55,7 @@ impl Scope {
         let mut context = self.context(workload);
         if let Value::Object(all) = &mut context {
             if let Value::Object(fields) = result {
-                let is_captured = |name: &str| ADDED_FIELDS.contains(&name) && self.captures.contains_key(name);
-                let visible =
-                    fields.iter().filter(|(name, _)| !RESERVED.contains(&name.as_str()) && !is_captured(name));
+                let visible = fields.iter().filter(|(name, _)| !RESERVED.contains(&name.as_str()));
                 all.extend(visible.map(|(name, value)| (name.clone(), value.clone())));
             }
             all.insert("result".to_owned(), result.clone());
@@ -97,13 +95,6 @@ mod tests {
         ] {
             assert_eq!(expr::value(expression, &context), Ok(value), "{expression}");
         }
-    }
-
-    #[test]
-    fn a_field_that_was_added_later_does_not_hide_a_captured_value() {
-        let scope = Scope { captures: IndexMap::from([("notices".to_owned(), json!(3))]), ..Scope::default() };
-        let context = scope.with_result(&json!({}), &json!({"notices": [], "step_ms": 7}));
-        assert_eq!(expr::value("[notices, result.notices, step_ms]", &context), Ok(json!([3, [], 7])));
     }
 
     #[test]

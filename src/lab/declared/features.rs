@@ -7,9 +7,9 @@ use labrun_formats::config::flag;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
+use crate::expr::types::{Field, Type, field};
 use crate::model::{AgentKind, DiskSize, Node, PostgresNode, Topology};
 use crate::settings::{self, at};
-use crate::types::{Field, Type, field};
 use crate::{clusters, entry_points, stores};
 
 /// The agents' default of `wal_keep_size`.

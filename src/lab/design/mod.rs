@@ -5,11 +5,9 @@ mod broken_routes;
 mod flaws;
 mod health_checks;
 mod more_servers;
-pub mod routes;
 pub mod rules;
 mod sessions;
 pub(crate) mod sites;
-mod tags;
 mod targets;
 #[cfg(test)]
 mod tests;
@@ -25,10 +23,10 @@ pub use self::flaws::{Flaw, Missing};
 pub use self::health_checks::CheckTimes;
 use self::routes::Routes;
 use self::rules::standbys;
-pub use self::tags::{Tags, never_leads};
 pub use self::targets::UnreachableTarget;
-use crate::model::{AgentKind, Node, Topology};
 use crate::places::Group;
+use crate::topology::{AgentKind, Node, Topology};
+pub use crate::topology::{Tags, never_leads, routes};
 use crate::{Text, clusters, settings, stores, text};
 
 /// The nodes and settings on which writes depend.

@@ -4,8 +4,8 @@ use labrun_formats::config::CrossSite;
 use serde_json::Value;
 
 use super::{Design, Member};
-use crate::model::{Node, Topology};
 use crate::settings::{self, at};
+use crate::topology::{Node, Topology};
 
 const SITE: &str = "site";
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::Design;
-use crate::model::SurvivalOptions;
 use crate::places::Group;
 use crate::settings::haproxy_ms;
+use crate::steps::SurvivalOptions;
 use crate::{Text, text};
 
 /// A target, why the design misses it, and what would help.

@@ -4,12 +4,12 @@ use serde_json::json;
 
 use super::Meaning;
 use super::check::CheckSource;
-use super::scope::{AssumptionScope, Surroundings};
+use super::scope::AssumptionScope;
 use crate::declared::features::Features;
 use crate::diagnostic::Code;
 use crate::model::CheckFile;
-use crate::resolve::{Use, truth};
-use crate::types::Type;
+use crate::types::{Surroundings, Type};
+use crate::valid::resolve::{Use, truth};
 use crate::{Text, expr, text};
 
 impl Meaning<'_> {

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use super::Meaning;
 use super::names::{ALL, ROLES};
-use super::scope::{Captures, OwnScope, ParamScope, RESERVED, StepScope, Surroundings};
+use super::scope::{Captures, OwnScope, ParamScope, RESERVED, StepScope};
 use crate::diagnostic::{Code, File};
 use crate::expr;
 use crate::expr::infer::Scope;
 use crate::model::{CheckFile, DescribedCondition, Param, Step, StepAction, StepCondition, WorkloadStart};
 use crate::text;
-use crate::types::{Field, Type, workload};
+use crate::types::{Field, Surroundings, Type, workload};
 use crate::yaml::Node;
 
 /// A parsed check with its locations.

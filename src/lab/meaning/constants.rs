@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use super::Meaning;
-use super::scope::{ADDED_FIELDS, Captures};
+use super::scope::Captures;
 use crate::diagnostic::Code;
 use crate::model::Step;
 use crate::types::Type;
@@ -66,9 +66,7 @@ impl Meaning<'_> {
     pub(super) fn hidden_captures(&mut self, text: &str, place: &Range<usize>, earlier: &Captures, result: &Type) {
         let names = expr::check_expression(text).unwrap_or_default();
         let is_hidden = |name: &&str| {
-            earlier.contains_key(*name)
-                && !ADDED_FIELDS.contains(name)
-                && result.fields().is_some_and(|fields| fields.contains_key(*name))
+            earlier.contains_key(*name) && result.fields().is_some_and(|fields| fields.contains_key(*name))
         };
         let Some(name) = names.iter().filter_map(|name| name.split('.').next()).find(is_hidden) else { return };
         let message = text!(

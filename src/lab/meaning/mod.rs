@@ -13,6 +13,7 @@ mod constants;
 mod figures;
 mod names;
 mod needs;
+mod nodes;
 mod overridden;
 mod parts;
 mod places;
@@ -40,16 +41,15 @@ use super::diagnostic::{Code, Diagnostic, File};
 use super::kinds::Site;
 use super::library::Library;
 use super::model::{CheckFile, LabFile, Topology};
-use super::resolve::Resolved;
 use super::steps::Mistake;
-use super::types::Type;
+use super::types::{Surroundings, Type};
+use super::valid::resolve::Resolved;
 use super::yaml::Node;
 use crate::Text;
 
 pub use check::CheckSource;
 pub use names::{ROLES, reserved_roles};
-pub use parts::project_files;
-pub use scope::{ADDED_FIELDS, Captured, RESERVED, Surroundings};
+pub use scope::{Captured, RESERVED};
 pub use topology::MAX_NODES;
 pub use uses::Checks;
 
@@ -198,27 +198,5 @@ fn first(node: &Node) -> Range<usize> {
     match node.entries().first() {
         Some(entry) => entry.key_span.clone(),
         None => node.span.clone(),
-    }
-}
-
-impl Diagnostic {
-    /// Adds a help text.
-    pub(crate) fn with_help(&mut self, help: impl Into<Text>) -> &mut Self {
-        self.help = Some(help.into());
-        self
-    }
-
-    /// Adds a label to its location.
-    pub(crate) fn with_label(&mut self, label: impl Into<Text>) -> &mut Self {
-        if let Some((_, words)) = self.labels.first_mut() {
-            *words = label.into();
-        }
-        self
-    }
-
-    /// Adds a related location.
-    pub(crate) fn with_place(&mut self, place: Range<usize>, label: impl Into<Text>) -> &mut Self {
-        self.labels.push((place, label.into()));
-        self
     }
 }

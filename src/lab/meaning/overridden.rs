@@ -3,7 +3,7 @@
 use super::Meaning;
 use crate::diagnostic::Code;
 use crate::model::{NetworkKind, Topology};
-use crate::resolve::Resolved;
+use crate::valid::resolve::Resolved;
 use crate::{settings, text};
 
 impl Meaning<'_> {

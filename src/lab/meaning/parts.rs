@@ -4,15 +4,9 @@ use indexmap::IndexSet;
 
 use super::Meaning;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
-use crate::kinds::Site;
+use crate::kinds::{Site, project_files};
 use crate::model::{LabFile, Part};
 use crate::{in_place, text};
-
-/// The files of a lab's compose project.
-pub fn project_files(site: &Site<'_>) -> Vec<String> {
-    let of_nodes = site.nodes().flat_map(|(name, node)| node.described().project_files(site, name));
-    of_nodes.chain(["docker-compose.yml".to_owned()]).collect::<IndexSet<_>>().into_iter().collect()
-}
 
 impl Meaning<'_> {
     /// Validates a part with `checks`. `own` has the names of the checks that other parts have in place.

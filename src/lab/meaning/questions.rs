@@ -5,10 +5,11 @@ use std::cell::OnceCell;
 use regex::Regex;
 
 use super::Meaning;
-use super::scope::{AnswerScope, Surroundings};
+use super::scope::AnswerScope;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::library::Library;
 use crate::model::{LabFile, Lang, Mistake, Question, Text};
+use crate::types::Surroundings;
 use crate::{localized, templates, text};
 
 impl Meaning<'_> {

@@ -10,31 +10,13 @@ use crate::diagnostic::CONSIDERED;
 use crate::expr::infer::Scope;
 use crate::types::nodes::nodes;
 use crate::types::project::project;
-use crate::types::{Field, Fields, Type};
+use crate::types::{Field, Fields, Surroundings, Type};
 
 /// The names that captured values cannot have, because every expression can use them.
 pub const RESERVED: [&str; 6] = ["vars", "params", "checks", "run", "workload", "result"];
 
-/// The fields of results that do not hide a captured value: labs for earlier versions could use these names freely.
-pub const ADDED_FIELDS: [&str; 8] =
-    ["notices", "step_ms", "clock_ms", "statements", "queries", "errors", "text", "database"];
-
 /// The captured values with their types.
 pub type Captures = IndexMap<String, Type>;
-
-/// What a check can read from its lab.
-#[derive(Debug, Clone)]
-pub struct Surroundings {
-    /// The lab's values.
-    pub vars: Type,
-    /// The values that earlier checks captured, by check.
-    pub checks: Type,
-}
-
-impl Surroundings {
-    /// Nothing is known about the lab: the check is validated on its own.
-    pub const UNKNOWN: Surroundings = Surroundings { vars: Type::Any, checks: Type::Any };
-}
 
 /// The names for the texts of a step.
 pub struct StepScope<'a> {
@@ -60,7 +42,6 @@ impl Scope for StepScope<'_> {
             "workload" => Some(self.workload.clone()),
             "run" => Some(run()),
             "result" => self.result.cloned(),
-            _ if ADDED_FIELDS.contains(&name) => self.captures.get(name).cloned().or_else(result),
             _ => result().or_else(|| self.captures.get(name).cloned()).or_else(|| (name == "nodes").then(nodes)),
         }
     }

@@ -9,7 +9,7 @@ use super::uses::Checks;
 use crate::diagnostic::Code;
 use crate::library::Library;
 use crate::model::{LabFile, StepAction};
-use crate::resolve::Resolved;
+use crate::valid::resolve::Resolved;
 use crate::{Text, text};
 
 impl Meaning<'_> {

@@ -3,12 +3,12 @@
 use std::ops::Range;
 
 use super::Meaning;
-use super::scope::{Surroundings, TitleScope};
+use super::scope::TitleScope;
 use crate::diagnostic::Code;
 use crate::expr::infer::{Scope, Unknown};
 use crate::expr::{self, ExprError};
 use crate::model::{CheckFile, Text};
-use crate::types::Type;
+use crate::types::{Surroundings, Type};
 
 /// The maximum number of unknown names reported for a text.
 const REPORTED: usize = 20;

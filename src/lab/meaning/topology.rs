@@ -33,7 +33,7 @@ impl Meaning<'_> {
         self.joined_stores(topology);
         self.ports(topology);
         self.images(topology);
-        site.nodes().for_each(|(name, node)| node.described().validate(self, site, name));
+        site.nodes().for_each(|(name, node)| self.node(site, name, node));
     }
 
     fn kinds(&mut self, topology: &Topology) {

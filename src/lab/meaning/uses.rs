@@ -8,17 +8,17 @@ use serde_json::Value;
 
 use super::Meaning;
 use super::check::CheckSource;
-use super::scope::{Captured, ParamScope, PerWriteScope, Surroundings};
+use super::scope::{Captured, ParamScope, PerWriteScope};
 use crate::clusters::{self, STANDBY_LEADER};
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::entry_points;
 use crate::expr::infer::Scope;
 use crate::library::Library;
 use crate::model::{CheckFile, CheckUse, DcsKind, LabFile, Needs, Node, Step, Topology, named_steps};
-use crate::resolve::{Resolved, Unresolved};
-use crate::types::{Type, workload};
+use crate::types::{Surroundings, Type, workload};
 use crate::valid::Check;
-use crate::{declared, pooler, text};
+use crate::valid::resolve::{Resolved, Unresolved};
+use crate::{pooler, text};
 
 /// The checks that a lab uses, by name; `None` for a check that exists but is not valid.
 pub type Checks = IndexMap<String, Option<CheckSource>>;
@@ -70,7 +70,7 @@ impl Meaning<'_> {
             workloads: HashSet::new(),
             needs: HashMap::new(),
             seen: HashSet::new(),
-            is_as_described: has_own_topology && declared::expects(lab).is_none(),
+            is_as_described: has_own_topology && lab.expects.is_none(),
             has,
             known: OnceCell::new(),
         };

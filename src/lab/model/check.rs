@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{Condition, Deadline, DescribedCondition, Figure, StepAction, StepCondition, Text, WorkloadStart};
-use crate::types::{Type, optional};
+use crate::expr::types::{Type, optional};
 
 /// A file of `checks/`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -57,13 +57,6 @@ pub struct CheckFile {
     pub finally: Vec<Step>,
 }
 
-impl CheckFile {
-    /// Its `level`, also in a copy that a released version wrote.
-    pub fn effective_level(&self) -> Option<CheckLevel> {
-        self.level.or_else(|| crate::released::level(&self.name))
-    }
-}
-
 /// Files of the compose project.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -106,7 +99,7 @@ pub struct Param {
 
 /// One step: exactly one action, with its preconditions and expectations.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[schemars(transform = crate::schema::exactly_one)]
+#[schemars(transform = crate::one_of::exactly_one)]
 pub struct Step {
     /// The step's name within the check. Steps can share it if the parameters leave only one of them (`when`).
     #[serde(default)]

@@ -1,11 +1,15 @@
 //! `lab.yaml`: texts, topology, parts with checks, and control questions.
 
+use std::net::Ipv4Addr;
+
 use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{CheckFile, Lang, Span, Step, Text, Topology};
+use crate::kinds::Site;
+use crate::library::Library;
 
 /// A lab.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -80,6 +84,13 @@ impl LabFile {
     /// The language of its reports if `asked` is requested.
     pub fn language(&self, asked: Lang) -> Lang {
         self.lang.unwrap_or(asked)
+    }
+}
+
+impl<'a> Site<'a> {
+    /// Assigns the addresses of `block` to the nodes of the lab.
+    pub fn new(lab: &'a LabFile, library: &'a Library, block: Ipv4Addr) -> Self {
+        Site::of_topology(&lab.topology, &lab.vars, library, block)
     }
 }
 

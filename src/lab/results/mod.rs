@@ -29,6 +29,7 @@ mod started_workload;
 mod stopped_workload;
 pub mod survival;
 mod targets;
+pub mod workload;
 
 pub use self::{
     chaos::*, cluster::*, container::*, dcs::*, edit::*, entry_points::*, exec::*, fault::*, file_error::*, haproxy::*,

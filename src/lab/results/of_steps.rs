@@ -8,9 +8,9 @@ use super::application::Application;
 use super::clients::Clients;
 use super::survival::Survival;
 use super::*;
+use crate::expr::types::{Field, Fields, Presence, Type, optional};
+use crate::results::workload::by_path;
 use crate::steps::{StepAction, WorkloadStart, WorkloadStep};
-use crate::types::workload::by_path;
-use crate::types::{Field, Fields, Presence, Type, optional};
 
 /// The times that the result of every step has, with their meanings.
 pub const TIMES: [(&str, &str); 2] = [

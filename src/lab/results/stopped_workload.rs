@@ -1,7 +1,7 @@
 //! The results of the step `workload` with `stop`.
 
 use super::prelude::*;
-use crate::types::workload::VERDICTS;
+use crate::results::workload::VERDICTS;
 
 /// The evaluated history of a workload. Each kind is known by a field that only it has.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use crate::damage::{Damage, Known};
 use crate::diagnostic::{Code, did_you_mean, nearest};
-use crate::model::{Node, Text, Topology};
-use crate::types::Type;
-use crate::{entry_points, expr, text};
+use crate::expr::types::Type;
+use crate::topology::{Node, Topology};
+use crate::{Text, entry_points, expr, text};
 
 /// What is stored and shown in place of a secret.
 pub const MASK: &str = "********";
@@ -179,7 +179,7 @@ impl Mistake {
 
     /// The error in a regular expression that tells the outputs of a program apart.
     pub(crate) fn in_output_pattern(keys: &[&str], pattern: &str) -> Option<Mistake> {
-        let regex = match crate::model::output_pattern(pattern) {
+        let regex = match crate::topology::output_pattern(pattern) {
             Ok(regex) => regex,
             Err(error) => return Some(Mistake::bad_pattern(keys, &error)),
         };
@@ -202,13 +202,7 @@ impl Mistake {
     }
 
     pub(crate) fn bad_pattern(keys: &[&str], error: &regex::Error) -> Mistake {
-        let text = error.to_string();
-        let why = text.lines().last().unwrap_or_default().trim_start_matches("error: ");
-        let message = text!("неверное регулярное выражение: {why}", "this is not a valid regular expression: {why}");
-        let help = text!(
-            "поставьте обратную косую черту перед специальными знаками, которые нужны сами по себе: `\\(`",
-            "put a backslash before special characters that are meant literally: `\\(`"
-        );
+        let expr::BadPattern { message, help } = expr::BadPattern::of(error);
         Mistake::new(Code::UnknownValue, keys, message, help)
     }
 

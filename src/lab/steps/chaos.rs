@@ -2,7 +2,7 @@
 
 use super::fault::FaultKind;
 use super::prelude::*;
-use crate::model::Span;
+use crate::duration::Span;
 use crate::{Text, text};
 
 /// Inject random faults, one after another. Each fault is undone before the next one. The same seed gives the same

@@ -40,7 +40,7 @@ impl Action for ExecStep {
     }
 
     fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {
-        Vec::from_iter((key == "argv" && self.to.is_some()).then(|| ("to", crate::types::nodes::addressee())))
+        Vec::from_iter((key == "argv" && self.to.is_some()).then(|| ("to", crate::topology::node_values::addressee())))
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {

@@ -10,6 +10,7 @@ mod chaos;
 mod clients;
 mod cluster;
 mod container;
+pub mod damage;
 mod dcs;
 mod edit;
 mod entry_points;
@@ -44,11 +45,11 @@ mod prelude {
     pub(super) use serde::{Deserialize, Serialize};
     pub(super) use serde_json::{Map, Value, json};
 
-    pub(super) use super::action::*;
     pub(super) use crate::damage::{Damage, Known};
     pub(super) use crate::diagnostic::{Code, did_you_mean, listed, nearest, typo};
+    pub(super) use crate::steps::action::*;
 
-    pub(super) use crate::types::Type;
+    pub(super) use crate::expr::types::Type;
 
     pub(super) fn default<T: Default>() -> T {
         T::default()

@@ -1,8 +1,8 @@
 //! The step `roles`.
 
 use super::prelude::*;
-use crate::model::Topology;
 use crate::text;
+use crate::topology::Topology;
 
 /// Ask the services for the roles that `topology.roles` defines.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]

@@ -2,9 +2,9 @@
 
 use super::ModelQuery;
 use super::prelude::*;
-use crate::model::{Node, Topology};
 use crate::pooler;
-use crate::{Text, damage, expr, text};
+use crate::topology::{Node, Topology};
+use crate::{Text, damage, text};
 
 /// Run SQL.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -95,11 +95,6 @@ impl SqlStep {
             found.push(Mistake::new(Code::FileAsSuperuser, &["file"], message, help));
         }
         found
-    }
-
-    /// The path of its `file` in this use of a check, if it is known before the run.
-    pub fn file_in(&self, check: &crate::Check) -> Option<String> {
-        expr::render(self.file.as_ref()?, &json!({"params": check.known_params(), "vars": *check.vars})).ok()
     }
 }
 

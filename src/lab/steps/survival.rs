@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::prelude::*;
 use super::{FaultKind, OptionError, Targets};
-use crate::model::Span;
+use crate::duration::Span;
 use crate::places::Group;
 use crate::{expr, text};
 

@@ -1,7 +1,7 @@
 //! The step `targets`, and the limits that a design promises.
 
 use super::prelude::*;
-use crate::model::Span;
+use crate::duration::Span;
 use crate::{Text, expr, text};
 
 /// Compare a stopped workload with the targets of the design. If its outage is too long, the step names the longest phases,

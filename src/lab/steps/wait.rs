@@ -1,8 +1,7 @@
 //! The step `wait`.
 
 use super::prelude::*;
-use crate::model::Text;
-use crate::text;
+use crate::{Text, text};
 
 /// Wait until expressions hold. They can use `cluster` and `proxy`, as in a cluster step. Both are read again each
 /// time.

@@ -7,7 +7,7 @@ use indexmap::IndexMap;
 
 use crate::diagnostic::typo;
 use crate::expr::infer::Evidence;
-use crate::meaning::project_files;
+use crate::kinds::project_files;
 use crate::model::{CheckFile, Node, Topology, named_steps};
 use crate::types::report::{TRIED_STEPS, tried_step};
 use crate::types::{Type, evidence, workload};

@@ -9,160 +9,28 @@
 //! | [`config`] | the values of the templates for configuration files |
 //! | [`language`] | filters, tests and functions |
 
-mod compare;
-pub mod config;
-mod derive;
 pub mod evidence;
-pub mod language;
-pub mod nodes;
 pub mod project;
 pub mod reference;
 pub mod report;
-pub mod workload;
 
-use std::borrow::Cow;
-use std::sync::Arc;
+pub use labrun_expr::types::{Field, Fields, Presence, Type, described, language};
+pub(crate) use labrun_expr::types::{field, optional, or_none};
 
-pub use compare::described;
-use indexmap::IndexMap;
+pub use crate::results::workload;
+pub use crate::topology::kinds::template_values as config;
+pub use crate::topology::node_values as nodes;
 
-/// The type of a value.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Type {
-    /// Any value. Nothing is known about its fields.
-    Any,
-    /// `none`.
-    Null,
-    /// `true` or `false`.
-    Bool,
-    /// A number.
-    Number,
-    /// A text.
-    Text,
-    /// One of these texts.
-    Word(&'static [&'static str]),
-    /// A list of items with the same type.
-    List(Arc<Type>),
-    /// A list with a type for each position, such as a key with its value.
-    Tuple(Arc<[Type]>),
-    /// A mapping whose keys are not known in advance.
-    Map(Arc<Type>),
-    /// A mapping with these fields.
-    Record(Arc<Fields>),
-    /// A mapping with these fields, and possibly with others of the same type.
-    Open(Arc<Fields>),
+/// What a check can read from its lab.
+#[derive(Debug, Clone)]
+pub struct Surroundings {
+    /// The lab's values.
+    pub vars: Type,
+    /// The values that earlier checks captured, by check.
+    pub checks: Type,
 }
 
-/// The fields of a record, in order.
-pub type Fields = IndexMap<Cow<'static, str>, Field>;
-
-/// A field of a record.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Field {
-    /// Its type.
-    pub is: Type,
-    /// Whether it has a value.
-    pub presence: Presence,
-    /// What it means, for the reference.
-    pub about: &'static str,
-}
-
-/// Whether a field has a value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Presence {
-    /// Always.
-    Always,
-    /// It can be `none`.
-    OrNone,
-    /// It can be missing, so that `is defined` makes sense.
-    Optional,
-}
-
-/// A field of a record in the tables of this module.
-pub(crate) fn field(name: &'static str, is: Type, about: &'static str) -> (Cow<'static, str>, Field) {
-    (Cow::Borrowed(name), Field { is, presence: Presence::Always, about })
-}
-
-/// A field that can be `none`.
-pub(crate) fn or_none(name: &'static str, is: Type, about: &'static str) -> (Cow<'static, str>, Field) {
-    (Cow::Borrowed(name), Field { is, presence: Presence::OrNone, about })
-}
-
-/// A field that can be missing.
-pub(crate) fn optional(name: &'static str, is: Type, about: &'static str) -> (Cow<'static, str>, Field) {
-    (Cow::Borrowed(name), Field { is, presence: Presence::Optional, about })
-}
-
-impl Type {
-    /// A record with these fields.
-    pub fn record(fields: impl IntoIterator<Item = (Cow<'static, str>, Field)>) -> Type {
-        Type::Record(Arc::new(fields.into_iter().collect()))
-    }
-
-    /// A record whose fields can have any value, such as the parameters of a check.
-    pub fn names<'a>(names: impl IntoIterator<Item = &'a String>) -> Type {
-        let field = |name: &String| (Cow::Owned(name.clone()), Field::of(Type::Any));
-        Type::record(names.into_iter().map(field))
-    }
-
-    /// A list of items with this type.
-    pub fn list(item: Type) -> Type {
-        Type::List(Arc::new(item))
-    }
-
-    /// A mapping to values with this type.
-    pub fn map(value: Type) -> Type {
-        Type::Map(Arc::new(value))
-    }
-
-    /// The known fields of a mapping.
-    pub fn fields(&self) -> Option<&Arc<Fields>> {
-        match self {
-            Type::Record(fields) | Type::Open(fields) => Some(fields),
-            _ => None,
-        }
-    }
-
-    /// What a loop over the value yields: the items of a list, the keys of a mapping.
-    pub fn item(&self) -> Type {
-        match self {
-            Type::List(item) => (**item).clone(),
-            Type::Tuple(items) => items.iter().cloned().reduce(Type::or).unwrap_or(Type::Any),
-            Type::Map(_) | Type::Record(_) | Type::Open(_) | Type::Text | Type::Word(_) => Type::Text,
-            Type::Any | Type::Null | Type::Bool | Type::Number => Type::Any,
-        }
-    }
-
-    /// The type of a value that has one of two types.
-    pub fn or(self, other: Type) -> Type {
-        match (self, other) {
-            (one, other) if one == other => one,
-            (Type::Null, other) | (other, Type::Null) => other,
-            (Type::Text | Type::Word(_), Type::Text | Type::Word(_)) => Type::Text,
-            (Type::List(one), Type::List(other)) => Type::list((*one).clone().or((*other).clone())),
-            _ => Type::Any,
-        }
-    }
-}
-
-impl Field {
-    /// A field without a description, for names that a lab defines.
-    pub fn of(is: Type) -> Field {
-        Field { is, presence: Presence::Always, about: "" }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_value_with_one_of_two_types_keeps_what_both_have() {
-        let members = || Type::list(Type::of::<crate::results::MemberView>());
-        assert_eq!(members().or(members()), members());
-        assert_eq!(members().or(Type::Null), members());
-        assert_eq!(Type::Word(&["a"]).or(Type::Text), Type::Text);
-        assert_eq!(members().or(Type::Number), Type::Any);
-        assert_eq!(members().item(), Type::of::<crate::results::MemberView>());
-    }
+impl Surroundings {
+    /// Nothing is known about the lab: the check is validated on its own.
+    pub const UNKNOWN: Surroundings = Surroundings { vars: Type::Any, checks: Type::Any };
 }

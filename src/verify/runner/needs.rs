@@ -19,10 +19,10 @@ pub(super) fn why_skipped(lab: &Lab, part: &Part, before: &[PartResult]) -> Opti
 pub(super) fn needs_only_replication(lab: &Lab, part: &Part, before: &[PartResult]) -> bool {
     let is_harmless = |result: &CheckResult| {
         let check = lab.parts.iter().flat_map(|part| &part.checks).find(|check| check.id == result.id);
-        let level = check.and_then(|check| check.check.effective_level());
+        let level = check.and_then(|check| check.check.level);
         result.verdict == Verdict::Pass || (result.verdict == Verdict::Fail && level == Some(CheckLevel::Readiness))
     };
-    part.checks.iter().all(|check| check.check.effective_level() == Some(CheckLevel::Basic))
+    part.checks.iter().all(|check| check.check.level == Some(CheckLevel::Basic))
         && unmet(lab, part, before).iter().flat_map(|needed| &needed.checks).all(is_harmless)
 }
 

@@ -238,7 +238,7 @@ impl CheckRun<'_> {
         let are_down = faults.iter().all(|fault| matches!(fault.spec().kind, FaultKind::Stop | FaultKind::Kill));
         let is_attached = matches!(world.deployment().placement, Placement::Attached(_));
         // A member's key is behind its state for a while after each change, but not in a cluster that is ready.
-        let is_ready = faults.is_empty() && self.check.check.effective_level() == Some(CheckLevel::Readiness);
+        let is_ready = faults.is_empty() && self.check.check.level == Some(CheckLevel::Readiness);
         let is_wanted = if is_attached { are_down } else { is_ready };
         if !is_wanted || !transcripts::is_shown(self.run.lab.get().report_library(), &self.check.check.name, id) {
             return None;

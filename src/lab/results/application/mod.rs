@@ -2,9 +2,10 @@
 
 mod finding;
 
-pub use self::finding::{Finding, FindingKind};
+pub use self::finding::Finding;
 use super::prelude::*;
 use crate::steps::ApplicationFault;
+pub use crate::steps::FindingKind;
 
 /// The key of the step.
 pub const ACTION: &str = "application";

@@ -1,15 +1,16 @@
 //! The step `application`: requests to an application while its database fails over.
 
 mod fault;
+mod finding_kind;
 mod request;
 
 pub use self::fault::ApplicationFault;
+pub use self::finding_kind::FindingKind;
 use self::request::uses_id;
 pub use self::request::{ApplicationCommand, ApplicationRequest};
 use super::prelude::*;
 use super::survival::names;
 use super::{OptionError, Targets};
-use crate::results::application::FindingKind;
 use crate::{expr, text};
 
 const MOST_ROUNDS: u32 = 100;

@@ -12,8 +12,8 @@ pub use self::secrets::{is_secret_name, secrets_in};
 use super::Operation;
 use super::prelude::*;
 use crate::expr;
-use crate::model::Topology;
 use crate::text;
+use crate::topology::Topology;
 
 /// Send an HTTP request. An error status fails the step, unless `expect_status` specifies it or an expression uses
 /// `status`.

@@ -2,6 +2,8 @@
 
 use std::sync::LazyLock;
 
+use labrun_yaml::secrets::requests::NAMES;
+pub use labrun_yaml::secrets::requests::is_secret_name;
 use regex::{Captures, Regex};
 use serde_json::{Map, Value};
 
@@ -9,12 +11,9 @@ use super::HttpStep;
 use super::request::replace_texts;
 use crate::steps::MASK;
 
-/// How the names of secrets end.
-const NAMES: &str = "password|passwd|secret|token|(?:api|secret|access|private)[-_]?key|authorization|cookie";
 /// A shorter value of a cookie is no session, but something like the name of a server.
 const SHORTEST_SESSION: usize = 16;
 
-static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(&format!("(?i)(?:{NAMES})$")).ok());
 /// `"token": …` in JSON, which ends at a comma, and `token=…`, which can contain spaces and commas.
 static PAIRS: LazyLock<Option<[Regex; 2]>> = LazyLock::new(|| {
     let quoted = r#""(?:\{\{.*?\}\}|[^"\\]|\\.)*""#;
@@ -23,11 +22,6 @@ static PAIRS: LazyLock<Option<[Regex; 2]>> = LazyLock::new(|| {
     };
     Some([pair(r#""\s*:\s*"#, r"[^\s,}]")?, pair(r"[ \t]*[=:][ \t]*", r"[^&\r\n]")?])
 });
-
-/// Whether a header, a parameter or a field with this name is a secret.
-pub fn is_secret_name(name: &str) -> bool {
-    NAME.as_ref().is_some_and(|pattern| pattern.is_match(name))
-}
 
 /// The secrets in the fields of a response, or in its headers.
 pub fn secrets_in(value: &Value) -> Vec<String> {

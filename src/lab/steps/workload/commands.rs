@@ -3,7 +3,7 @@
 use super::WorkloadStart;
 use crate::steps::prelude::*;
 use crate::text;
-use crate::types::nodes::addressee;
+use crate::topology::node_values::addressee;
 use crate::{clusters, expr};
 
 /// Each client keeps a shell open, and starts a process for every write.
@@ -63,7 +63,7 @@ impl WorkloadCommands {
     }
 
     /// Clients follow only the roles of services.
-    pub(super) fn mistake_in(&self, topology: &crate::model::Topology) -> Option<Mistake> {
+    pub(super) fn mistake_in(&self, topology: &crate::topology::Topology) -> Option<Mistake> {
         let has_postgres = topology.postgres_nodes().next().is_some();
         let to = self.to.as_ref().filter(|to| has_postgres && clusters::ROLES.contains(&clusters::split(to).0))?;
         let message = text!(

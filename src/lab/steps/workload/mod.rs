@@ -10,15 +10,16 @@ pub use self::commands::WorkloadCommands;
 use super::HttpStep;
 use super::http::WORKLOAD_TEMPLATES;
 use super::prelude::*;
-use crate::design::routes::Routes;
+use crate::duration::Span;
 use crate::entry_points::{self, takes_writes};
-use crate::model::{Span, Topology};
+use crate::topology::Topology;
+use crate::topology::routes::Routes;
 use crate::{Text, pooler, text};
 
 /// Start a workload, or stop it and evaluate its history.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-#[schemars(transform = crate::schema::exactly_one)]
+#[schemars(transform = crate::one_of::exactly_one)]
 pub enum WorkloadStep {
     /// Start clients. They continue until they are stopped, also during faults.
     Start(WorkloadStart),
