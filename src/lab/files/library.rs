@@ -11,8 +11,9 @@ use std::sync::{Arc, OnceLock};
 
 pub use labrun_expr::infer::BUILTIN_TEMPLATE;
 use labrun_locale::encoding::decode;
+use walkdir::{DirEntry, WalkDir};
 
-use super::source_files;
+use super::source_files::{self, is_hidden};
 use crate::diagnostic::{Code, Diagnostic, File, listed, nearest};
 use crate::text;
 use crate::yaml::MAX_BYTES;
@@ -224,17 +225,23 @@ impl Library {
                     .collect());
             }
         };
-        let is_folder = read_within(home, folder, |path, _| Ok(path.is_dir()))? == Some(true);
-        let (mut files, mut folders) = (Vec::new(), Vec::from_iter(is_folder.then(String::new)));
-        while let Some(below) = folders.pop().filter(|_| files.len() < limit) {
-            let path = home.join(folder).join(&below);
-            let names = file_names(&path).map_err(|error| unreadable(&path.display().to_string(), &error))?;
-            for name in names.into_iter().filter(|name| !name.starts_with('.')) {
-                // A link to a folder is not followed. It counts as a file, which cannot be read.
-                match path.join(&name).symlink_metadata().is_ok_and(|found| found.is_dir()) {
-                    true => folders.push(format!("{below}{name}/")),
-                    false => files.push(format!("{below}{name}")),
-                }
+        if read_within(home, folder, |path, _| Ok(path.is_dir()))? != Some(true) {
+            return Ok(Vec::new());
+        }
+
+        let root = home.join(folder);
+        let mut files = Vec::new();
+        for entry in WalkDir::new(&root).min_depth(1).into_iter().filter_entry(|entry| !is_hidden(entry)) {
+            let entry = entry.map_err(|error| {
+                let shown = error.path().unwrap_or(&root).display().to_string();
+                unreadable(&shown, &cause(error))
+            })?;
+            // A link to a folder is not followed. It counts as a file, which cannot be read.
+            if !entry.file_type().is_dir() {
+                files.push(path_below(&root, &entry).to_string_lossy().into_owned());
+            }
+            if files.len() >= limit {
+                break;
             }
         }
         files.sort();
@@ -245,7 +252,7 @@ impl Library {
     /// Copies the lab's own files to `dir`, except the lab file and the mutants.
     pub fn copy_into(&self, dir: &Path) -> io::Result<()> {
         match &self.home {
-            Home::Folder(home) => copy_folder(home, dir, true),
+            Home::Folder(home) => copy_folder(home, dir),
             Home::Builtin(prefix) => {
                 let files = builtin_files(prefix).filter_map(|(name, text)| Some((name.strip_prefix(prefix)?, text)));
                 for (path, text) in files.filter(|(path, _)| *path != LAB_FILE && !path.starts_with("broken/")) {
@@ -268,22 +275,32 @@ impl Library {
 
 /// Copies regular files and folders. Symbolic links and hidden files are left out, and at the top level also mutants
 /// and deployments.
-fn copy_folder(from: &Path, to: &Path, top: bool) -> io::Result<()> {
+fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let (name, kind) = (entry.file_name(), entry.file_type()?);
-        let text = name.to_string_lossy();
-        if text.starts_with('.') || (top && matches!(text.as_ref(), "broken" | "output")) {
-            continue;
-        }
-        match () {
-            () if kind.is_dir() => copy_folder(&entry.path(), &to.join(&name), false)?,
-            () if kind.is_file() => drop(fs::copy(entry.path(), to.join(&name))?),
-            () => {}
+    for entry in WalkDir::new(from).min_depth(1).into_iter().filter_entry(is_copied) {
+        let entry = entry.map_err(cause)?;
+        let target = to.join(path_below(from, &entry));
+        if entry.file_type().is_dir() {
+            fs::create_dir_all(target)?;
+        } else if entry.file_type().is_file() {
+            fs::copy(entry.path(), target)?;
         }
     }
     Ok(())
+}
+
+fn is_copied(entry: &DirEntry) -> bool {
+    let is_mutants_or_output = entry.depth() == 1 && matches!(entry.file_name().to_str(), Some("broken" | "output"));
+    !is_hidden(entry) && !is_mutants_or_output
+}
+
+fn path_below<'e>(root: &Path, entry: &'e DirEntry) -> &'e Path {
+    entry.path().strip_prefix(root).unwrap_or(entry.path())
+}
+
+/// The error without its path, which the messages have already. No link is followed, so there are no loops.
+fn cause(error: walkdir::Error) -> io::Error {
+    error.into_io_error().unwrap_or_else(|| io::ErrorKind::Other.into())
 }
 
 /// The names in a folder; empty if the folder does not exist.

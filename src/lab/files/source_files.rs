@@ -1,7 +1,9 @@
 //! The built-in files in the project's sources. `labrun-builtin` compiles them into the program; unit tests read them there.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
+
+use walkdir::{DirEntry, WalkDir};
 
 pub const FOLDERS: [&str; 4] = ["labs", "checks", "templates", "docs/errors"];
 
@@ -15,21 +17,23 @@ pub fn names() -> io::Result<Vec<String>> {
 }
 
 fn names_below(root: &Path) -> io::Result<Vec<String>> {
-    let (mut names, mut folders) = (Vec::new(), FOLDERS.map(str::to_owned).to_vec());
-    while let Some(folder) = folders.pop() {
-        let missing = |error| io::Error::other(format!("{folder}: {error}; build labrun from a whole clone"));
-        for entry in fs::read_dir(root.join(&folder)).map_err(missing)? {
-            let entry = entry?;
-            let name = entry.file_name().to_string_lossy().into_owned();
-            // Hidden files belong to editors and systems.
-            if !name.starts_with('.') {
-                let list = if entry.file_type()?.is_dir() { &mut folders } else { &mut names };
-                list.push(format!("{folder}/{name}"));
+    let mut names = Vec::new();
+    for folder in FOLDERS {
+        for entry in WalkDir::new(root.join(folder)).min_depth(1).into_iter().filter_entry(|entry| !is_hidden(entry)) {
+            let entry = entry.map_err(|error| io::Error::other(format!("{error}; build labrun from a whole clone")))?;
+            if !entry.file_type().is_dir() {
+                let path = entry.path().strip_prefix(root).map_err(io::Error::other)?;
+                names.push(path.to_string_lossy().into_owned());
             }
         }
     }
     names.sort();
     Ok(names)
+}
+
+/// Hidden files belong to editors and systems.
+pub fn is_hidden(entry: &DirEntry) -> bool {
+    entry.file_name().as_encoded_bytes().starts_with(b".")
 }
 
 #[test]

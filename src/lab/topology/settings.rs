@@ -1,5 +1,6 @@
 //! The effective settings of a node: its own settings override the lab's defaults, which override labrun's defaults.
 
+pub use labrun_formats::cluster::json::merge;
 use serde_json::{Map, Value};
 
 use crate::topology::{AgentKind, DiskSize, Node, NodeDefaults, PostgresNode, Topology};
@@ -15,21 +16,6 @@ pub fn patroni(defaults: &NodeDefaults, node: &PostgresNode) -> Map<String, Valu
 /// The first PostgreSQL node's fragment. Settings of the whole cluster are read from it.
 pub fn of_cluster(topology: &Topology) -> Map<String, Value> {
     topology.postgres_nodes().next().map(|(_, node)| patroni(&topology.defaults, node)).unwrap_or_default()
-}
-
-/// Merges mappings key by key. `null` removes a key.
-pub fn merge(into: &mut Map<String, Value>, over: &Map<String, Value>) {
-    for (key, value) in over {
-        match (into.get_mut(key), value) {
-            (_, Value::Null) => {
-                into.shift_remove(key);
-            }
-            (Some(Value::Object(below)), Value::Object(above)) => merge(below, above),
-            _ => {
-                into.insert(key.clone(), value.clone());
-            }
-        }
-    }
 }
 
 /// PostgreSQL's major version from the tag of an official image (`postgres:15`, `postgres:16.4-bookworm`). Without one,
