@@ -180,6 +180,7 @@ fn build(
         short::complete_topology(&mut lab, &tree);
         standby_clusters::wait_for_sources(&mut lab.topology);
         crate::design::sites::from_zones(&mut lab.topology);
+        senders::raise_defaults(&mut lab.topology);
     }
     let described = match subject {
         Subject::ChangeOf(original) => original.clone(),

@@ -89,6 +89,6 @@ fn most_clients(checks: &[&CheckFile]) -> u64 {
 }
 
 /// A number, which can also be written as text.
-fn number(value: &Value) -> Option<u64> {
+pub(super) fn number(value: &Value) -> Option<u64> {
     value.as_u64().or_else(|| value.as_str()?.parse().ok())
 }

@@ -20,6 +20,7 @@ mod places;
 mod questions;
 mod roles;
 mod scope;
+mod senders;
 mod sessions;
 mod slips;
 mod storage;
@@ -102,6 +103,7 @@ pub fn lab(
         if !lab.topology.is_plain() {
             meaning.patroni(&lab.topology);
         }
+        meaning.senders(&lab.topology);
         meaning.access_rules(&lab.topology, &used);
         meaning.braces(&lab.topology);
         meaning.overridden_network(&lab.topology, resolved);

@@ -11,6 +11,7 @@ pub mod patroni_keys;
 pub mod places;
 mod roles;
 pub mod routes;
+pub mod senders;
 pub mod settings;
 mod storage;
 pub mod stores;
