@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use labrun_compose::project::Service;
 use labrun_compose::{Kind, Submission};
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::rules::cluster::proxy_missing;
 use crate::{Expected, Finding};

@@ -1,21 +1,24 @@
 //! What the rules get: the parsed project, and the parts of it whose settings are known. `notes` names the other parts.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-use labrun_compose::base::Base;
+use labrun_compose::base::{Base, Product};
 use labrun_compose::haproxy::Haproxy;
 use labrun_compose::member::Member;
 use labrun_compose::project::{Dockerfile, Service, is_open};
 use labrun_compose::runs::base_name;
 use labrun_compose::{Kind, Submission, spilo};
-use labrun_lab::diagnostic::{Code, File};
-use labrun_lab::yaml::{Entry, Node};
+use labrun_yaml::diagnostic::{Code, File};
+use labrun_yaml::{Entry, Node};
 
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::Route;
-use crate::{Expected, PortHolders, copied_service, routes, syntax};
+use crate::{Expected, copied_service, facts, routes, syntax};
+
+/// Returns the programs that use these ports of this machine. It takes them all at once, because it is slow.
+pub type PortHolders<'a> = &'a dyn Fn(&[u16]) -> HashMap<u16, String>;
 
 pub(crate) struct Context<'a> {
     submission: &'a Submission,
@@ -77,6 +80,13 @@ impl<'a> Context<'a> {
             context.routes = routes::of(submission, &context.proxy_files);
         }
         context
+    }
+
+    /// The version of HAProxy in the image of a service.
+    pub fn haproxy_version(&self, service: Option<&Service>) -> Option<(u32, u32)> {
+        let base = self.base(service?).filter(|base| base.product == Product::Haproxy)?;
+        let latest = ["latest", "alpine"].contains(&base.tag.as_str()).then_some(facts::LATEST_HAPROXY.value);
+        base.version().map(|(major, minor)| (major, minor.unwrap_or(u32::MAX))).or(latest)
     }
 
     /// Whether the rules for a cluster with Patroni apply.

@@ -3,10 +3,10 @@
 use labrun_compose::Submission;
 use labrun_compose::member::Member;
 use labrun_compose::project::Service;
-use labrun_lab::diagnostic::File;
-use labrun_lab::text;
+use labrun_locale::text;
+use labrun_yaml::diagnostic::File;
 
-use crate::finding::Problem;
+use crate::problem::Problem;
 
 /// Removes such a node, because the lines of the other one's file are right, and returns its mistake.
 pub(crate) fn extract(submission: &Submission, nodes: &mut Vec<&Member>) -> Option<Problem> {

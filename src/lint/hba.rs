@@ -7,7 +7,7 @@ use labrun_compose::member::Member;
 use labrun_compose::project::is_open;
 use labrun_compose::spilo;
 use labrun_lab::design::rules::standbys::is_rule_for_standbys;
-use labrun_lab::yaml::Node;
+use labrun_yaml::Node;
 
 use crate::settings::{credential, parameter};
 

@@ -13,6 +13,7 @@ mod hba;
 mod lookalikes;
 mod notes;
 mod ports;
+mod problem;
 pub mod reference;
 mod routes;
 mod rule;
@@ -31,11 +32,12 @@ use std::path::Path;
 use labrun_compose::Submission;
 use labrun_compose::files::{self, Read, Unread};
 use labrun_compose::member::Member;
-use labrun_lab::locale::{Lang, Text};
-use labrun_lab::{Code, Diagnostic, text};
+use labrun_locale::{Lang, Text, text};
+use labrun_yaml::diagnostic::{Code, Diagnostic};
 
 pub use component::{Component, components};
 use context::Context;
+pub use context::PortHolders;
 pub use expected::Expected;
 pub use finding::{Finding, Severity};
 pub use rule::{Effect, Rule};
@@ -58,9 +60,6 @@ impl Lint {
         self.findings.iter().any(Finding::is_error)
     }
 }
-
-/// Returns the programs that use these ports of this machine. It takes them all at once, because it is slow.
-pub type PortHolders<'a> = &'a dyn Fn(&[u16]) -> HashMap<u16, String>;
 
 /// Reads and checks any project. `compose_files` are paths in the folder; without any, Compose's rules select them.
 pub fn lint_project(dir: &Path, compose_files: &[String], holders: PortHolders<'_>) -> Result<Lint, Diagnostic> {

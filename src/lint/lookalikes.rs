@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use labrun_compose::Submission;
 use labrun_compose::files::Read;
-use labrun_lab::text;
-use labrun_lab::yaml::lookalikes::corrected_lines;
+use labrun_locale::text;
+use labrun_yaml::lookalikes::corrected_lines;
 
 use crate::Finding;
 

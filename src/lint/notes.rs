@@ -6,12 +6,11 @@ use labrun_compose::project::Service;
 use labrun_compose::store::Store;
 use labrun_compose::value::{Unknown, Value};
 use labrun_compose::{Kind, Unread, member};
-use labrun_lab::diagnostic::listed;
-use labrun_lab::locale::Text;
+use labrun_locale::{Text, text};
+use labrun_yaml::diagnostic::listed;
 
 use crate::context::Context;
 use crate::stores;
-use labrun_lab::text;
 
 pub(crate) fn of(context: &Context) -> Vec<Text> {
     [unknown_settings(context), unused(context), elsewhere(context)].into_iter().flatten().collect()

@@ -1,6 +1,6 @@
 //! The descriptions of the rules, for `labrun explain` and the manual.
 
-use labrun_lab::{Text, locale, text};
+use labrun_locale::{self as locale, Text, text};
 
 use crate::rule::{Effect, Example, Rule};
 use crate::{RULES, facts};

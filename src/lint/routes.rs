@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use labrun_compose::Submission;
-use labrun_compose::base::{Product, name_and_tag};
+use labrun_compose::base::name_and_tag;
 use labrun_compose::haproxy::{Haproxy, Pool, Server, Word};
 use labrun_compose::member::Member;
 use labrun_compose::project::{Service, is_open};
@@ -11,12 +11,10 @@ use labrun_compose::routing::{
     for_writes, has_sql_port, is_clearly_for_writes, is_for_reads, is_guess, leads_to_leader, member, pools,
     serves_rest,
 };
-use labrun_lab::Text;
 use labrun_lab::design::rules::proxy::{Correction, ProxyFile, ProxyMistake};
+use labrun_locale::Text;
 
-use crate::context::Context;
-use crate::facts;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::syntax::haproxy::keywords::has;
 
 /// A pool that leads to PostgreSQL.
@@ -73,13 +71,6 @@ impl Route<'_> {
             !line.split_whitespace().any(|word| word == "track" || word == "disabled")
         })
     }
-}
-
-/// The version of HAProxy in the image of a service.
-pub(crate) fn haproxy_version(context: &Context, service: Option<&Service>) -> Option<(u32, u32)> {
-    let base = context.base(service?).filter(|base| base.product == Product::Haproxy)?;
-    let latest = ["latest", "alpine"].contains(&base.tag.as_str()).then_some(facts::LATEST_HAPROXY.value);
-    base.version().map(|(major, minor)| (major, minor.unwrap_or(u32::MAX))).or(latest)
 }
 
 /// Whether each pool has a single server, and they are not all the same node.

@@ -1,10 +1,10 @@
 //! What a rule consists of.
 
-use labrun_lab::diagnostic::Code;
-use labrun_lab::locale::Lang;
+use labrun_locale::Lang;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 
 /// A row of [`crate::RULES`].
 #[derive(Debug)]
@@ -57,11 +57,6 @@ pub(crate) struct Example {
 pub(crate) type Edit = (&'static str, &'static str, &'static str);
 
 impl Rule {
-    /// The rule with this name.
-    pub fn named(name: &str) -> Option<&'static Rule> {
-        crate::RULES.iter().find(|rule| rule.name == name)
-    }
-
     /// Why the mistake matters, in Markdown.
     pub fn explanation(&self, lang: Lang) -> &'static str {
         match lang {

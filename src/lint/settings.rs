@@ -5,12 +5,12 @@ use labrun_compose::project::is_open;
 use labrun_compose::{Kind, kind, member};
 use labrun_lab::design::rules::names::ClusterName;
 use labrun_lab::design::{SyncMode, Tags};
-use labrun_lab::yaml::{Data, Node};
+use labrun_yaml::{Data, Node};
 use serde_json::{Map, Value};
 
 use crate::context::Context;
-use crate::finding::Problem;
-use labrun_lab::{Text, text};
+use crate::problem::Problem;
+use labrun_locale::{Text, text};
 
 pub(crate) const DATA_DIR: [&str; 2] = ["postgresql", "data_dir"];
 

@@ -9,8 +9,8 @@ use labrun_compose::{Kind, etcd};
 use crate::context::Context;
 use crate::facts;
 use crate::facts::ZookeeperImage;
-use crate::finding::Problem;
-use labrun_lab::{Text, text};
+use crate::problem::Problem;
+use labrun_locale::{Text, text};
 
 /// Why the compose file does not show all settings of a server.
 pub(crate) fn unknown(server: &Service) -> Option<Unknown> {

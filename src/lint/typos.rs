@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use labrun_compose::Submission;
 use labrun_compose::files::Read;
-use labrun_lab::diagnostic::{Diagnostic, File, did_you_mean, nearest};
-use labrun_lab::text;
+use labrun_locale::text;
+use labrun_yaml::diagnostic::{Diagnostic, File, did_you_mean, nearest};
 
 use crate::Finding;
 use crate::lookalikes::identity;

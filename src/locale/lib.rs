@@ -5,21 +5,13 @@
 //! English.
 
 pub mod encoding;
+mod language;
 mod stored;
 mod text;
 
-use std::cell::Cell;
-use std::sync::OnceLock;
-
+pub use language::{Lang, lang, set, within};
 pub use stored::{Bilingual, Texts, bilingual, in_english, list_in_english};
-pub use text::{Lang, Text};
-
-static OF_USER: OnceLock<Lang> = OnceLock::new();
-
-thread_local! {
-    /// The language while [`within`] creates a text.
-    static TEMPORARY: Cell<Option<Lang>> = const { Cell::new(None) };
-}
+pub use text::Text;
 
 /// A [`Text`]: `text!("узел {} остановлен", "node {} is stopped", name)`. Both formats have the same arguments, and can
 /// contain the names of variables. One format is enough if it has no words: `text!("{node}: {error}")`. The arguments are
@@ -45,11 +37,6 @@ macro_rules! localized {
     };
 }
 
-/// The language in which texts are displayed: the user's, except in [`within`].
-pub fn lang() -> Lang {
-    TEMPORARY.get().or(OF_USER.get().copied()).unwrap_or(Lang::En)
-}
-
 /// A number with its noun: `5 ошибок` or `5 errors`. Russian has a form for 1, for 2 and for 5; English for 1 and for 2.
 pub fn counted(count: usize, ru: [&str; 3], en: [&str; 2]) -> Text {
     let form = |lang| plural_form(count as u64, lang);
@@ -67,22 +54,9 @@ pub fn plural_form(n: u64, lang: Lang) -> usize {
     }
 }
 
-/// Chooses the user's language, once for the process.
-pub fn set(lang: Lang) {
-    OF_USER.get_or_init(|| lang);
-}
-
 /// A value as it is displayed in English: for the fields of a run that have one language, and that checks can read.
 pub fn english(value: impl std::fmt::Display) -> String {
     within(Lang::En, || value.to_string())
-}
-
-/// The text, or another result, that `message` creates in this language.
-pub fn within<T>(lang: Lang, message: impl FnOnce() -> T) -> T {
-    let before = TEMPORARY.replace(Some(lang));
-    let text = message();
-    TEMPORARY.set(before);
-    text
 }
 
 /// The language that a user's environment selects: `LABRUN_LANG`, otherwise the locale for messages. Every language

@@ -5,6 +5,7 @@ use labrun_lab as lab;
 pub mod compose;
 mod containers;
 pub mod edit;
+mod error;
 mod make;
 pub mod plan;
 mod private_words;
@@ -14,12 +15,13 @@ mod timing;
 
 pub use compose::ComposePlan;
 pub use containers::plan as plan_container;
+pub use error::PlanError;
 pub use lab::MAX_NODES;
 pub use lab::kinds::postgres::{Credentials, volume_of};
 pub use lab::kinds::{AGENT_FILE, ConfigFile, Service, node_address};
 pub use make::{
-    PlanError, PlanOptions, PlanPlace, check_exportable, check_runnable, node_ports, plan, plan_keeping, sketch,
-    uses_agent, whole_project,
+    PlanOptions, PlanPlace, check_exportable, check_runnable, node_ports, plan, plan_keeping, sketch, uses_agent,
+    whole_project,
 };
 pub use plan::{ContainerPlan, EntryPoint, ImagePlan, NodePlan, Plan, Publish, RolesPlan, Timing};
 pub use timing::{REPORTED_SETTINGS, timing};

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use super::{ComposePlan, ConfigFile, EntryPoint, ImagePlan, NodePlan, Plan, Publish, containers, project, timing};
-use crate::lab::kinds::{AGENT_PATH, LocalFolders, NodeNumbers, Purpose, Site, TemplateError, postgres};
+use super::{
+    ComposePlan, ConfigFile, EntryPoint, ImagePlan, NodePlan, Plan, PlanError, Publish, containers, project, timing,
+};
+use crate::lab::kinds::{AGENT_PATH, LocalFolders, NodeNumbers, Purpose, Site, postgres};
 use crate::lab::model::{HaproxyNode, LabFile, Node, Topology};
 use crate::lab::order::waves;
 use crate::lab::{self, Code, Loaded, settings};
-use labrun_lab::{Text, localized};
 
 /// What a plan depends on besides the lab.
 #[derive(Debug, Clone)]
@@ -44,70 +45,6 @@ pub enum PlanPlace {
     Docker,
 }
 
-/// Why a plan cannot be created.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
-pub enum PlanError {
-    /// A published port would be larger than 65535.
-    #[error("{}", localized!("{node} должен публиковать порт {port}, а наибольший порт — 65535", 
-        "{node} would publish port {port}, but the largest port is 65535"))]
-    #[diagnostic(code(LR0201), help("{}", localized!("уменьшите --port-offset", "use a smaller --port-offset")))]
-    NoSuchPort {
-        /// The node.
-        node: String,
-        /// The port.
-        port: u32,
-    },
-    /// A template cannot be rendered.
-    #[error("{template}: {why}")]
-    #[diagnostic(code(LR0202), help("{}", localized!(
-        "исправьте шаблон в папке лабораторной или удалите его, чтобы использовать встроенный", 
-        "correct the template in the lab's folder, or remove it to use the built-in one")))]
-    Template {
-        /// The template.
-        template: String,
-        /// Why not.
-        why: Text,
-    },
-    /// The nodes' dependencies form a cycle.
-    #[error("{}", localized!("зависимости узлов образуют цикл: {circle}", 
-        "the dependencies of the nodes form a cycle: {circle}"))]
-    #[diagnostic(code(LR0203))]
-    Circle {
-        /// `a -> b -> a`.
-        circle: String,
-    },
-    /// The configuration files cannot contain the folder's path.
-    #[error("{}", localized!("путь {} нельзя записать в файлы конфигурации узлов",
-        "the configuration files of the nodes cannot contain the path {}", dir.display()))]
-    #[diagnostic(code(LR0204), help("{}", localized!(
-        "выберите папку, в пути к которой нет переводов строк, кавычек и обратных косых черт",
-        "use an output folder whose path has no line breaks, quotes or backslashes")))]
-    Folder {
-        /// The folder.
-        dir: PathBuf,
-    },
-    /// The lab does not say how to run some of its services.
-    #[error("{}", localized!("запустить {nodes} нельзя: лабораторная задаёт только порты, а такие сервисы приносят студенты",
-        "{nodes} cannot be started: the lab has only the ports, because students bring such services"))]
-    #[diagnostic(code(LR0205), help("{}", localized!(
-        "проверьте проект: labrun check ПАПКА --lab {lab}; чтобы запускать саму лабораторную, добавьте `program`, `image` или `build`",
-        "check a project with `labrun check DIR --lab {lab}`; to run the lab itself, add `program`, `image` or `build`")))]
-    OnlyPorts {
-        /// The services.
-        nodes: Text,
-        /// The lab as the user has named it.
-        lab: String,
-    },
-    /// The lab works only while labrun runs it.
-    #[error("{}", localized!("лабораторную с `{key}` нельзя экспортировать: без labrun она не работает",
-        "a lab with `{key}` cannot be exported, because it does not work without labrun"))]
-    #[diagnostic(code(LR0206), help("{}", localized!("запустите её командой labrun deploy", "start it with labrun deploy")))]
-    NeedsLabrun {
-        /// What it has.
-        key: &'static str,
-    },
-}
-
 /// The error if the lab cannot become a compose project.
 pub fn check_exportable(loaded: &Loaded) -> Result<(), PlanError> {
     let topology = &loaded.lab.file.topology;
@@ -126,12 +63,6 @@ pub fn check_runnable(loaded: &Loaded) -> Result<(), PlanError> {
     let services = topology.service_nodes().filter(|(_, node)| node.has_only_ports() && topology.compose.is_none());
     let nodes = lab::diagnostic::listed(services.map(|(name, _)| name));
     if nodes.is_empty() { Ok(()) } else { Err(PlanError::OnlyPorts { nodes, lab: loaded.source.clone() }) }
-}
-
-impl From<TemplateError> for PlanError {
-    fn from(TemplateError { template, why }: TemplateError) -> PlanError {
-        PlanError::Template { template, why }
-    }
 }
 
 /// A plan with arbitrary paths and addresses, for purposes that do not depend on them.

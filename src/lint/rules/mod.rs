@@ -122,3 +122,10 @@ pub static RULES: &[Rule] = &[
     store::etcd_client_address::RULE,
     store::zookeeper_variable::RULE,
 ];
+
+impl Rule {
+    /// The rule with this name.
+    pub fn named(name: &str) -> Option<&'static Rule> {
+        RULES.iter().find(|rule| rule.name == name)
+    }
+}

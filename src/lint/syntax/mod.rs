@@ -3,8 +3,8 @@
 pub(crate) mod compose;
 pub(crate) mod haproxy;
 
-use crate::finding::Problem;
-use labrun_lab::{Text, text};
+use crate::problem::Problem;
+use labrun_locale::{Text, text};
 
 pub(crate) fn rejected_by_compose(reason: &Text) -> Problem {
     Problem::new(text!("Compose отвергает проект: {reason}", "Compose rejects the project: {reason}"))

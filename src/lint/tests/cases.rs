@@ -55,7 +55,7 @@ fn printed(found: &Linted) -> Vec<String> {
             "{severity} {} {}: {}",
             one.code,
             one.message,
-            one.help.as_ref().map(labrun_lab::Text::en).unwrap_or_default()
+            one.help.as_ref().map(labrun_locale::Text::en).unwrap_or_default()
         )
     };
     let findings = found.findings.iter().filter(|one| one.code != Code::OneZookeeper).map(line);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::mistakes::MORE_MISTAKES;
 use super::typical::{Files, clean, found, lines, misjudged};
-use labrun_lab::diagnostic::{Code, File};
+use labrun_yaml::diagnostic::{Code, File};
 
 /// A project as paths and texts.
 struct Project(Vec<(String, String)>);

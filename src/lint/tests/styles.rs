@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::cases::linted;
 use crate::*;
-use labrun_lab::diagnostic::File;
+use labrun_yaml::diagnostic::File;
 
 fn folder(name: &str) -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/projects/styles").join(name)
@@ -225,7 +225,7 @@ fn mistakes_are_found_in_the_forms_of_public_projects() {
     for (name, changes, code, place, text) in MISTAKES {
         let findings = found(&changed(name, changes));
         let is_it = |one: &&Diagnostic| {
-            let all = format!("{} {}", one.message, one.help.as_ref().map(labrun_lab::Text::en).unwrap_or_default());
+            let all = format!("{} {}", one.message, one.help.as_ref().map(labrun_locale::Text::en).unwrap_or_default());
             one.code == *code && one.place().is_some_and(|at| at.starts_with(place)) && all.contains(text)
         };
         // Warnings of the unchanged project remain.

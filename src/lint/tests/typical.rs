@@ -6,7 +6,7 @@ use super::cases::linted;
 pub(crate) use super::mistakes::{Files, Mistake, changed, clean};
 use super::mistakes::{MISTAKES, project};
 use crate::*;
-use labrun_lab::diagnostic::File;
+use labrun_yaml::diagnostic::File;
 
 pub(crate) fn found(files: &Files) -> Vec<Diagnostic> {
     diagnostics(&Submission::of(files))
@@ -74,7 +74,7 @@ pub(crate) fn misjudged((name, from, to, code, place, words): &Mistake) -> Optio
     let printed: Vec<String> = findings.iter().map(line).collect();
     let first = findings.first();
     let text = first.map(|f| {
-        format!("{} {} {:?}", f.message, f.help.as_ref().map(labrun_lab::Text::en).unwrap_or_default(), f.labels)
+        format!("{} {} {:?}", f.message, f.help.as_ref().map(labrun_locale::Text::en).unwrap_or_default(), f.labels)
     });
     let why = match (first, text) {
         (None, _) => "passes",

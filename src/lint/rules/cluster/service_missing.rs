@@ -1,9 +1,9 @@
-use labrun_lab::diagnostic::{Code, listed};
+use labrun_yaml::diagnostic::{Code, listed};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "service-missing",

@@ -1,4 +1,4 @@
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::rule::{Effect, Example, Explanation, Rule};
 

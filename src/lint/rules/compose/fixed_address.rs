@@ -3,14 +3,14 @@ use std::net::Ipv4Addr;
 
 use labrun_compose::project::is_open;
 use labrun_compose::surroundings::is_external_resource;
-use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::Node;
+use labrun_yaml::Node;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
 use crate::hba;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "fixed-address",

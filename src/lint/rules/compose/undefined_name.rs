@@ -1,15 +1,14 @@
 use std::collections::HashSet;
 
 use labrun_compose::project::is_open;
-use labrun_lab::diagnostic::{Code, nearest};
-use labrun_lab::yaml::Node;
+use labrun_yaml::Node;
+use labrun_yaml::diagnostic::{Code, did_you_mean, nearest};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_compose;
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "undefined-name",

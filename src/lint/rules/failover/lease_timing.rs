@@ -1,9 +1,9 @@
 use labrun_compose::member::Member;
 use labrun_lab::design::rules::lease::Lease;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 
 pub(crate) const RULE: Rule = Rule {

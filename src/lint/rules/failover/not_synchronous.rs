@@ -1,10 +1,10 @@
 use labrun_compose::member::Member;
 use labrun_lab::design::rules::commits;
-use labrun_lab::diagnostic::Code;
-use labrun_lab::text;
+use labrun_locale::text;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{parameter, sync_mode};
 

@@ -2,12 +2,12 @@ use labrun_compose::base::Product;
 use labrun_compose::haproxy::OFFICIAL_PATH;
 use labrun_compose::project::{Service, is_open, within_project};
 use labrun_compose::{Kind, origin};
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "configuration-not-in-container",

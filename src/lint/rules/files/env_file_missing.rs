@@ -1,14 +1,14 @@
 use std::collections::HashSet;
 
 use labrun_compose::kind;
-use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::Node;
+use labrun_yaml::Node;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_compose;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "env-file-missing",

@@ -1,12 +1,12 @@
 use std::sync::Arc;
 
-use labrun_lab::diagnostic::{Code, File};
+use labrun_yaml::diagnostic::{Code, File};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_compose;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "env-file-syntax",

@@ -1,11 +1,11 @@
 use labrun_compose::member::Member;
-use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::Node;
+use labrun_yaml::Node;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "invalid-yaml",

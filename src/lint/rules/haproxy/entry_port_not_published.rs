@@ -1,11 +1,11 @@
 use labrun_compose::project::Service;
-use labrun_lab::diagnostic::{Code, listed};
+use labrun_yaml::diagnostic::{Code, listed};
 
 use crate::context::Context;
-use crate::finding::Problem;
 use crate::ports::{mistaken_entry_port, proxy_ports};
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "entry-port-not-published",

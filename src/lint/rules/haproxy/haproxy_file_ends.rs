@@ -1,13 +1,12 @@
 use labrun_compose::haproxy::Haproxy;
 use labrun_compose::project::Service;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
-use crate::routes::haproxy_version;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_haproxy;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "haproxy-file-ends",
@@ -30,7 +29,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context, haproxy: &Haproxy, service: Option<&Service>) -> Option<Problem> {
-    let version = haproxy_version(context, service);
+    let version = context.haproxy_version(service);
     let (name, text) = (&haproxy.file.name, &haproxy.file.text);
     if text.starts_with('\u{feff}') {
         let reason = text!("{name} начинается с метки порядка байтов", "{name} starts with a byte order mark");

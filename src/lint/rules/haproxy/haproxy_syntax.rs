@@ -1,10 +1,9 @@
 use labrun_compose::haproxy::Haproxy;
 use labrun_compose::project::Service;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
-use crate::routes::haproxy_version;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::haproxy::{keywords, rejections};
 
@@ -25,11 +24,11 @@ pub(crate) const RULE: Rule = Rule {
 fn check(context: &Context, haproxy: &Haproxy, service: Option<&Service>) -> Vec<Problem> {
     // A file that is only a part can refer to the others, and older versions have another grammar.
     let is_part = service.is_some_and(|service| service.command.iter().filter(|word| *word == "-f").count() > 1);
-    if is_part || haproxy_version(context, service).is_some_and(|version| version < (2, 2)) {
+    if is_part || context.haproxy_version(service).is_some_and(|version| version < (2, 2)) {
         return Vec::new();
     }
     // `latest` and `3` can be any later version by now.
     let written = service.and_then(|service| context.base(service)?.version());
     let is_covered = written.is_some_and(|(major, minor)| (major, minor.unwrap_or(u32::MAX)) <= keywords::VERSION);
-    rejections(haproxy, !is_covered || haproxy_version(context, service).is_none())
+    rejections(haproxy, !is_covered || context.haproxy_version(service).is_none())
 }

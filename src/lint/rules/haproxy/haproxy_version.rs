@@ -2,14 +2,13 @@ use std::collections::HashSet;
 
 use labrun_compose::haproxy::{Haproxy, Section};
 use labrun_compose::project::Service;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
-use crate::routes::haproxy_version;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_haproxy;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "haproxy-version",
@@ -30,7 +29,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context, haproxy: &Haproxy, service: Option<&Service>) -> Option<Problem> {
-    let own = haproxy_version(context, service)?;
+    let own = context.haproxy_version(service)?;
     let is_since = |version| own >= version;
     let line = |start: &'static [&'static str]| {
         let mut lines = haproxy.sections.iter().flat_map(|section| &section.lines);

@@ -1,13 +1,13 @@
 use labrun_compose::haproxy::Check;
 use labrun_compose::member::Member;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::{Route, lines_of};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::has_patroni_4;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "health-check-expects-master",

@@ -1,14 +1,14 @@
 use labrun_compose::haproxy::Check;
 use labrun_compose::routing;
 use labrun_lab::design::rules::proxy::{Passes, ProxyMistake};
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::{Route, has_unclear_check, lines_of};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::has_standby;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "health-check-role",

@@ -1,9 +1,9 @@
 use labrun_compose::routing;
 use labrun_lab::design::rules::proxy::ProxyMistake;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
 

@@ -3,10 +3,10 @@ use std::collections::HashSet;
 use labrun_compose::member::Member;
 use labrun_compose::routing;
 use labrun_lab::design::rules::proxy::ProxyMistake;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{citus_group, cluster_name, has_standby, tags};

@@ -2,14 +2,14 @@ use std::collections::HashSet;
 
 use labrun_compose::haproxy::Haproxy;
 use labrun_compose::project::{Need, Service};
-use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::Node;
+use labrun_yaml::Node;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::resolved_later;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "proxy-starts-first",

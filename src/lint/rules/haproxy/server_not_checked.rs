@@ -2,13 +2,13 @@ use labrun_compose::haproxy::{Check, Server};
 use labrun_compose::member::Member;
 use labrun_compose::routing;
 use labrun_lab::design::rules::proxy::ServerPorts;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::{Route, has_unclear_check};
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "server-not-checked",

@@ -3,13 +3,13 @@ use std::collections::HashSet;
 use labrun_compose::haproxy::{Haproxy, Server};
 use labrun_compose::project::Service;
 use labrun_compose::surroundings::is_loopback;
-use labrun_lab::diagnostic::{Code, listed, nearest};
+use labrun_yaml::diagnostic::{Code, listed, nearest};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::routes::resolved_later;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "unknown-server",

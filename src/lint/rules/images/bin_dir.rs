@@ -1,14 +1,13 @@
 use labrun_compose::member::Member;
 use labrun_compose::project::within_project;
 use labrun_compose::{kind, origin};
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
 use crate::facts;
-use crate::finding::Problem;
-use crate::finding::write_instead;
+use crate::problem::{Problem, write_instead};
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "bin-dir",

@@ -1,13 +1,13 @@
 use labrun_compose::base::name_and_tag;
 use labrun_compose::project::Service;
 use labrun_compose::runs::base_name;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
 use crate::facts;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "image-withdrawn",

@@ -1,12 +1,12 @@
 use labrun_compose::member::Member;
 use labrun_formats::config::CMDLINE_OPTIONS;
-use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::{Entry, Node};
+use labrun_yaml::diagnostic::Code;
+use labrun_yaml::{Entry, Node};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "cluster-parameter-on-node",

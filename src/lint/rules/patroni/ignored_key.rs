@@ -2,16 +2,16 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use labrun_compose::member::Member;
-use labrun_lab::diagnostic::Code;
 use labrun_lab::model::AgentKind;
 use labrun_lab::patroni_keys::{OWN_KEYS, SECTIONS, Section, advice, is_of_another_cluster};
-use labrun_lab::yaml::{Data, Entry, Node};
+use labrun_yaml::diagnostic::Code;
+use labrun_yaml::{Data, Entry, Node};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{has_patroni_4, keys_of};
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "ignored-key",

@@ -1,12 +1,11 @@
 use labrun_compose::member::Member;
 use labrun_compose::spilo;
-use labrun_lab::diagnostic::{Code, typo};
+use labrun_yaml::diagnostic::{Code, did_you_mean, typo};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "ignored-variable",

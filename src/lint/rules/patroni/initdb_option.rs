@@ -1,13 +1,12 @@
 use labrun_compose::member::Member;
 use labrun_compose::project::is_open;
-use labrun_lab::diagnostic::{Code, typo};
+use labrun_yaml::diagnostic::{Code, did_you_mean, typo};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::is_false;
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "initdb-option",

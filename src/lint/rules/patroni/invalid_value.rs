@@ -1,14 +1,14 @@
 use labrun_compose::member::Member;
 use labrun_compose::project::is_open;
-use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::{Data, Node};
+use labrun_yaml::diagnostic::Code;
+use labrun_yaml::{Data, Node};
 
 use crate::context::Context;
-use crate::finding::Problem;
 use crate::hba;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::credential;
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "invalid-value",

@@ -1,13 +1,13 @@
 use labrun_compose::member::Member;
-use labrun_lab::diagnostic::Code;
 use labrun_lab::patroni_keys::SECTIONS;
-use labrun_lab::yaml::{Data, Node};
+use labrun_yaml::diagnostic::Code;
+use labrun_yaml::{Data, Node};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{is_false, keys_of};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "section-not-mapping",
@@ -36,7 +36,7 @@ fn check(_: &Context, member: &Member) -> Vec<Problem> {
         let message = text!(
             "`{name}` должен содержать ключи, а это {}",
             "`{name}` must be a mapping, not {}",
-            labrun_lab::yaml::kind(node)
+            labrun_yaml::kind(node)
         );
         let help = text!("пишите под ним `имя: значение` с отступом", "write `name: value` below it, indented");
         Some(Problem::new(message).on(&member.file, member.place(&path)).advice(help))

@@ -4,13 +4,13 @@ use labrun_compose::files::is_yaml;
 use labrun_compose::member::Member;
 use labrun_compose::project::is_open;
 use labrun_compose::routing;
-use labrun_lab::diagnostic::{Code, typo};
+use labrun_yaml::diagnostic::{Code, typo};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{cluster_name, has_standby};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "different-scopes",

@@ -1,13 +1,13 @@
 use labrun_compose::member::Member;
 use labrun_lab::design::rules::standbys::admit_standbys;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
 use crate::hba;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::credential;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "hba-rejects-replicas",

@@ -2,13 +2,13 @@ use std::collections::HashMap;
 
 use labrun_compose::member::Member;
 use labrun_lab::design::rules::names::name_each_node;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{citus_group, cluster_name};
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "node-name",

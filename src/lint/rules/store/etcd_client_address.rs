@@ -4,13 +4,13 @@ use labrun_compose::member::Member;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::surroundings::is_loopback;
 use labrun_compose::{Kind, etcd};
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "etcd-client-address",

@@ -2,16 +2,14 @@ use std::net::IpAddr;
 
 use labrun_compose::etcd;
 use labrun_compose::project::Service;
-use labrun_lab::diagnostic::{Code, typo};
+use labrun_yaml::diagnostic::{Code, did_you_mean, typo};
 
 use crate::context::Context;
-use crate::finding::Problem;
-use crate::finding::write_instead;
+use crate::problem::{Problem, write_instead};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
 use crate::stores::{Failure, etcd_value};
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "etcd-option",

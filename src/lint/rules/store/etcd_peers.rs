@@ -3,14 +3,14 @@ use labrun_compose::etcd::Setting;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::surroundings::is_loopback;
 use labrun_lab::design::rules::store::tolerated_losses;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
 use crate::stores::Failure;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "etcd-peers",

@@ -2,14 +2,14 @@ use std::collections::HashSet;
 
 use labrun_compose::etcd;
 use labrun_compose::project::{Service, is_open};
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{cluster_name, has_standby};
 use crate::stores;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "separate-store-servers",

@@ -2,14 +2,13 @@ use labrun_compose::Kind;
 use labrun_compose::member::Member;
 use labrun_compose::store::{Address, Store};
 use labrun_compose::value::{Unknown, Value};
-use labrun_lab::diagnostic::{Code, listed, nearest};
+use labrun_yaml::diagnostic::{Code, did_you_mean, listed, nearest};
 
 use crate::context::Context;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "store-address",

@@ -1,14 +1,14 @@
 use labrun_compose::member::Member;
 use labrun_compose::spilo;
 use labrun_compose::store::Store;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
 use crate::facts;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::has_standby;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "store-not-configured",

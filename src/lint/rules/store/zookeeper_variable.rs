@@ -3,15 +3,15 @@ use std::collections::HashMap;
 use labrun_compose::Kind;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::surroundings::is_loopback;
-use labrun_lab::diagnostic::Code;
+use labrun_yaml::diagnostic::Code;
 
 use crate::context::Context;
 use crate::facts::ZookeeperImage;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
 use crate::stores::Failure;
-use labrun_lab::text;
+use labrun_locale::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "zookeeper-variable",

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use labrun_lab::yaml::{Entry, Node};
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
+use labrun_yaml::{Entry, Node};
 
 use super::{SERVICE, names};
 
@@ -42,7 +42,7 @@ mod tests {
     use std::sync::Arc;
 
     use labrun_compose::Submission;
-    use labrun_lab::diagnostic::File;
+    use labrun_yaml::diagnostic::File;
 
     fn lines(text: &str) -> Vec<usize> {
         let file = Arc::new(File::new("compose.yaml", format!("services:\n  a:\n    image: x\n{text}")));

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use labrun_compose::Submission;
 use labrun_compose::kind::last_part;
-use labrun_lab::diagnostic::File;
-use labrun_lab::yaml::{Data, Entry, Node};
+use labrun_yaml::diagnostic::File;
+use labrun_yaml::{Data, Entry, Node};
 
 /// The most services of a file that are looked at.
 const MAX_SERVICES: usize = 200;

@@ -10,13 +10,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use labrun_compose::Submission;
-use labrun_lab::diagnostic::{File, listed, nearest, typo};
-use labrun_lab::yaml::{self, Data, Entry, Node};
+use labrun_yaml::diagnostic::{File, did_you_mean, listed, nearest, typo};
+use labrun_yaml::{self as yaml, Data, Entry, Node};
 
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::syntax::{rejected_by_compose, rejected_unless_newer};
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 /// The newest version whose keys are here. A project does not say which version runs it.
 const NEWEST: &str = "Compose 5.8";

@@ -4,12 +4,12 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use labrun_compose::Submission;
-use labrun_lab::yaml::{Data, Node};
+use labrun_yaml::{Data, Node};
 
 use super::is_duration;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::syntax::rejected_by_compose;
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 /// A wrong value, with the reason and the advice.
 type Fault<'a> = (&'a Node, Text, Text);
@@ -88,7 +88,7 @@ fn not_a_word(service: &Node) -> Option<Fault<'_>> {
     let reason = text!(
         "элемент списка должен быть строкой, а это {}",
         "an item of this list must be a string, but it is {}",
-        labrun_lab::yaml::kind(item)
+        labrun_yaml::kind(item)
     );
     Some((item, reason, text!("возьмите его в кавычки", "put it in quotes")))
 }

@@ -6,7 +6,7 @@ use labrun_compose::haproxy::{Section, Word};
 
 use super::keywords::{self, has};
 use super::{Checked, expressions, forms, invalid, is_mark, one_of, value};
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 /// The lines that can end with a condition.
 const RULES: &str = "use_backend use-server http-request http-response tcp-request tcp-response monitor redirect stats";

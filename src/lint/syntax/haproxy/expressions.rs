@@ -6,7 +6,7 @@ use labrun_compose::haproxy::Word;
 
 use super::keywords::{self, has};
 use super::{Checked, invalid, one_of};
-use labrun_lab::text;
+use labrun_locale::text;
 
 /// Checks the tests in a line without variables.
 pub(crate) fn line<'a>(words: &'a [Word], backends: &HashSet<&str>) -> Checked<'a> {

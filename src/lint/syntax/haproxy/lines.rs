@@ -3,7 +3,7 @@
 use labrun_compose::haproxy::{Haproxy, Section, Word};
 
 use super::Rejection;
-use labrun_lab::text;
+use labrun_locale::text;
 
 /// The text of a line, without its comment.
 fn written<'a>(text: &'a str, words: &[Word]) -> &'a str {

@@ -10,13 +10,12 @@ mod newer;
 use std::collections::HashSet;
 
 use labrun_compose::haproxy::{Haproxy, SECTIONS, Section, Word, milliseconds};
-use labrun_lab::diagnostic::{listed, nearest, typo};
+use labrun_yaml::diagnostic::{did_you_mean, listed, nearest, typo};
 
 use self::keywords::has;
-use crate::finding::Problem;
+use crate::problem::Problem;
 use crate::syntax::{rejected_by_haproxy, rejected_unless_newer};
-use labrun_lab::diagnostic::did_you_mean;
-use labrun_lab::{Text, text};
+use labrun_locale::{Text, text};
 
 /// A rejected word, the reason, and the help text.
 pub(crate) type Rejection<'a> = (&'a Word, Text, Text);

@@ -1,7 +1,7 @@
 //! Tells a mistake from a keyword that a version after the tables may have added.
 
 use labrun_compose::haproxy::{SECTIONS, Word};
-use labrun_lab::diagnostic::typo;
+use labrun_yaml::diagnostic::typo;
 
 use super::keywords::{self, has};
 
