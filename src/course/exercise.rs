@@ -1,16 +1,17 @@
 //! A lab of the course: the lab file for students with a mistake, the correct one for instructors, and the answers.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use serde_json::{Map, Value, json};
 
-use super::mistake::{self, Mistake, NODES, content, with_expectations};
-use super::unusable;
+use super::included::unusable;
+use super::mistake::{self, Mistake, NODES, with_expectations};
 use labrun_compose::project::facts;
 use labrun_deploy::sketch;
 use labrun_lab::catalogue::Entry;
 use labrun_lab::model::{Lang, Node, Question};
-use labrun_lab::{Diagnostic, Loaded, expr, load, settings};
+use labrun_lab::{Diagnostic, Loaded, Outline, expr, settings};
 
 /// The question about the wrong setting.
 const MISTAKE: &str = "mistake";
@@ -21,7 +22,7 @@ pub struct Exercise {
     pub folder: String,
     /// Its entry in the catalogue.
     pub entry: Entry,
-    /// The included lab.
+    /// The included lab, as far as its [`Outline`] has it.
     pub loaded: Loaded,
     /// What students have to find.
     pub mistake: Mistake,
@@ -29,19 +30,35 @@ pub struct Exercise {
     right: Value,
     /// The facts about its compose project, on which accepted answers depend.
     facts: Value,
+    given_text: OnceLock<Result<String, Diagnostic>>,
 }
 
 impl Exercise {
     /// Makes the exercise with this number from an included lab; `None` if it has no mistake for the course.
-    pub fn of(entry: Entry, number: usize) -> Result<Option<Exercise>, Diagnostic> {
-        let loaded = load(&format!("builtin:{}", entry.name)).map_err(unusable)?;
-        let mutants = labrun_mutants::of(&loaded.library).map_err(unusable)?;
-        let (Some(right), Some(mistake)) = (content(&loaded.source_text), mistake::of(&loaded, mutants)) else {
-            return Ok(None);
-        };
+    pub fn of(entry: Entry, outline: Outline, number: usize) -> Result<Option<Exercise>, Diagnostic> {
+        let Outline { loaded, content: right } = outline;
+        let Some(mistake) = mistake::of(&loaded, &right) else { return Ok(None) };
         let folder = format!("{number:02}-{}", entry.name);
-        let facts = facts(&sketch(&loaded, 0).map_err(unusable)?.project);
-        Ok(Some(Exercise { folder, entry, loaded, mistake, right, facts }))
+
+        // Rendering the project takes long, and few answers depend on it.
+        let mut accepted = loaded.lab.file.questions.iter().flat_map(|question| &question.accept);
+        let facts = if accepted.any(|answer| expr::is_template(answer)) {
+            facts(&sketch(&loaded, 0).map_err(unusable)?.project)
+        } else {
+            Value::Null
+        };
+        Ok(Some(Exercise { folder, entry, loaded, mistake, right, facts, given_text: OnceLock::new() }))
+    }
+
+    /// The lab file for students as YAML. Both folders have it, so it is written once.
+    pub fn given_text(&self) -> Result<&str, Diagnostic> {
+        let text = self.given_text.get_or_init(|| yaml_of(&self.given()));
+        text.as_deref().map_err(Diagnostic::clone)
+    }
+
+    /// The lab file for instructors as YAML.
+    pub fn solution_text(&self) -> Result<String, Diagnostic> {
+        yaml_of(&self.solution())
     }
 
     /// The content of the lab file for students.
@@ -160,4 +177,9 @@ fn with_questions(lab: &Value, questions: Vec<Value>) -> Value {
         keys.insert("questions".to_owned(), Value::Array(questions));
     }
     lab
+}
+
+fn yaml_of(lab: &Value) -> Result<String, Diagnostic> {
+    let options = serde_saphyr::ser_options! { prefer_block_scalars: false, compact_list_indent: false };
+    serde_saphyr::to_string_with_options(lab, options).map_err(unusable)
 }

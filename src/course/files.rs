@@ -3,11 +3,17 @@
 use serde_json::Value;
 
 use super::exercise::Exercise;
-use super::{INSTRUCTOR, STUDENTS, file, pages, unusable};
+use super::included::template;
+use super::pages;
 use labrun_grade::course::{GIVEN, digest};
-use labrun_lab::library::{LAB_FILE, builtin};
+use labrun_lab::library::LAB_FILE;
 use labrun_lab::model::Lang;
 use labrun_lab::{Diagnostic, NewFile, answers, localized};
+
+/// The folder for students.
+pub const STUDENTS: &str = "students";
+/// The folder for instructors.
+pub const INSTRUCTOR: &str = "instructor";
 
 /// The templates of files that are not pages, with their places in the folder for students. The names of templates do not
 /// start with a dot, because labrun does not contain hidden files.
@@ -54,7 +60,7 @@ pub fn of_instructor(exercises: &[Exercise], lang: Lang) -> Result<Vec<NewFile>,
         let mut add =
             |name: &str, text| files.push(file(INSTRUCTOR, &format!("labs/{}/{name}", exercise.folder), text));
         add("README.md", pages::solution(exercise, lang)?);
-        add(LAB_FILE, yaml(&exercise.solution(), "")?);
+        add(LAB_FILE, lab_file(&exercise.solution_text()?, ""));
         add(GIVEN, given(exercise)?);
         add(answers::FILE, answered(exercise, lang)?);
         let hidden = exercise.hidden_check();
@@ -63,24 +69,17 @@ pub fn of_instructor(exercises: &[Exercise], lang: Lang) -> Result<Vec<NewFile>,
     Ok(files)
 }
 
-/// The text of a template of the course.
-pub fn template(name: &str) -> String {
-    builtin(&format!("templates/course/{name}")).unwrap_or_default().to_owned()
-}
-
 fn given(exercise: &Exercise) -> Result<String, Diagnostic> {
     let comment = localized!(
         "# Одна настройка под `topology` неверна. Задание описано в README.md. Меняйте только то, что под `topology`.\n",
         "# One setting under `topology` is wrong. README.md describes the task. Change only what is under `topology`.\n"
     );
-    yaml(&exercise.given(), &comment)
+    Ok(lab_file(exercise.given_text()?, &comment))
 }
 
 /// A lab file. Its first line names the schema, for editors.
-fn yaml(lab: &Value, comment: &str) -> Result<String, Diagnostic> {
-    let options = serde_saphyr::ser_options! { prefer_block_scalars: false, compact_list_indent: false };
-    let text = serde_saphyr::to_string_with_options(lab, options).map_err(unusable)?;
-    Ok(format!("# yaml-language-server: $schema=../../schema/lab.schema.json\n{comment}{text}"))
+fn lab_file(text: &str, comment: &str) -> String {
+    format!("# yaml-language-server: $schema=../../schema/lab.schema.json\n{comment}{text}")
 }
 
 /// The file for the student's answers.
@@ -112,4 +111,8 @@ fn answered(exercise: &Exercise, lang: Lang) -> Result<String, Diagnostic> {
 /// A question as a comment.
 fn asked(text: &str) -> String {
     text.trim().lines().map(|line| format!("# {line}\n")).collect()
+}
+
+pub fn file(folder: &str, path: &str, text: String) -> NewFile {
+    NewFile { path: format!("{folder}/{path}"), text, secret: false }
 }

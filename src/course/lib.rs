@@ -15,6 +15,7 @@ pub mod ci;
 mod ci_labs;
 mod exercise;
 mod files;
+mod included;
 mod mistake;
 mod pages;
 mod source;
@@ -22,15 +23,13 @@ mod source;
 use std::path::{Path, PathBuf};
 
 use exercise::Exercise;
+use files::file;
+pub use files::{INSTRUCTOR, STUDENTS};
+use included::unusable;
 use labrun_lab::catalogue::catalogue;
 use labrun_lab::model::Lang;
-use labrun_lab::{Code, Diagnostic, NewFile, into_new_folder, schema, text};
+use labrun_lab::{Diagnostic, LabError, NewFile, Outline, into_new_folder, load_outline, schema};
 pub use source::Source;
-
-/// The folder for students.
-pub const STUDENTS: &str = "students";
-/// The folder for instructors.
-pub const INSTRUCTOR: &str = "instructor";
 
 /// The included labs that are not part of a course. Their topic is in the files of their services, such as a playbook. These
 /// files can run any command, so `labrun grade` could not run a student's corrected ones.
@@ -39,44 +38,34 @@ pub const EXCLUDED_LABS: [&str; 5] = ["ansible-web", "application", "monitoring"
 /// Creates a course in `dir`, which must be empty or not exist yet. Returns the written files. Students and their CI jobs
 /// get labrun from `source`.
 pub fn create(dir: &Path, lang: Lang, source: Option<&Source>) -> Result<Vec<PathBuf>, Diagnostic> {
-    let mut files = files(lang)?;
+    let mut files = files(&exercises(lang, load_outline)?, lang)?;
     if let Some(source) = source {
         files.iter_mut().for_each(|file| file.text = source.written_into(&file.text));
     }
     into_new_folder(dir, files)
 }
 
-fn files(lang: Lang) -> Result<Vec<NewFile>, Diagnostic> {
-    let exercises = exercises(lang)?;
-    let mut all = files::of_students(&exercises, lang)?;
-    all.extend(files::of_instructor(&exercises, lang)?);
+fn files(exercises: &[Exercise], lang: Lang) -> Result<Vec<NewFile>, Diagnostic> {
+    let mut all = files::of_students(exercises, lang)?;
+    all.extend(files::of_instructor(exercises, lang)?);
     for folder in [STUDENTS, INSTRUCTOR] {
         all.extend(schema::files().map(|(name, text)| file(folder, &format!("schema/{name}"), text)));
     }
     Ok(all)
 }
 
-/// The labs of the catalogue, in its order.
-fn exercises(lang: Lang) -> Result<Vec<Exercise>, Diagnostic> {
-    let entries = catalogue(lang).map_err(unusable)?;
+/// The labs of the catalogue, in its order. `load` reads one of them.
+fn exercises(lang: Lang, load: fn(&str) -> Result<Outline, LabError>) -> Result<Vec<Exercise>, Diagnostic> {
     let mut exercises = Vec::<Exercise>::new();
-    for entry in entries {
-        let exercise = Exercise::of(entry, exercises.len() + 1)?;
+    for entry in catalogue(lang).map_err(unusable)? {
+        if EXCLUDED_LABS.contains(&entry.name.as_str()) {
+            continue;
+        }
+        let outline = load(&entry.name).map_err(unusable)?;
+        let exercise = Exercise::of(entry, outline, exercises.len() + 1)?;
         exercises.extend(exercise);
     }
     Ok(exercises)
-}
-
-fn file(folder: &str, path: &str, text: String) -> NewFile {
-    NewFile { path: format!("{folder}/{path}"), text, secret: false }
-}
-
-/// An included lab has a mistake, which a test excludes.
-fn unusable(error: impl std::fmt::Display) -> Diagnostic {
-    Diagnostic::error(
-        Code::NoSuchLab,
-        text!("встроенную лабораторную нельзя использовать: {error}", "an included lab cannot be used: {error}"),
-    )
 }
 
 #[cfg(test)]

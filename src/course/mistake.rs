@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use labrun_lab::declared::Declared;
 use labrun_lab::diagnostic::File;
 use labrun_lab::library::LAB_FILE;
-use labrun_lab::{Loaded, load_text, yaml};
+use labrun_lab::{Code, Loaded, yaml};
 use labrun_mutants::{Mutant, edited};
 
 /// The key of the only part of a lab that students change.
@@ -43,6 +43,9 @@ const MUTANTS: [(&str, &str); 23] = [
     ("wal-gone", "too-little-is-kept"),
 ];
 
+/// The warnings that a lab gets with its mutant. Validating all labs would take seconds, so a test does that instead.
+const WARNINGS: &[(&str, Code)] = &[("ha-postgres-etcd", Code::OwnSetting)];
+
 /// A mistake in the topology of a lab.
 #[derive(Debug)]
 pub struct Mistake {
@@ -75,30 +78,22 @@ pub fn content(text: &str) -> Option<Value> {
     Some(yaml::parse(&file).ok()?.to_value())
 }
 
-/// The mistake of a lab; `None` if it has no mutant for the course, or this changes more than the topology.
-pub fn of(loaded: &Loaded, mutants: Vec<Mutant>) -> Option<Mistake> {
+/// The mistake of a lab whose file has the content `right`; `None` if it has no mutant for the course.
+pub fn of(loaded: &Loaded, right: &Value) -> Option<Mistake> {
     let (_, name) = MUTANTS.iter().find(|(lab, _)| *lab == loaded.lab.file.name)?;
-    mistake(mutants.into_iter().find(|mutant| mutant.name == *name)?, &content(&loaded.source_text)?, loaded)
-}
-
-fn mistake(mutant: Mutant, right: &Value, loaded: &Loaded) -> Option<Mistake> {
+    let mutant = labrun_mutants::named(&loaded.library, name).ok()?;
     let is_in_files = mutant.by_hand.is_empty() && mutant.before.is_empty();
     if !is_in_files || mutant.edits.iter().any(|edit| edit.file != LAB_FILE) {
         return None;
     }
+
+    // A test shows that these mutants change nothing else.
     let text = mutant.edits.iter().try_fold(loaded.source_text.clone(), |text, edit| edited(&text, edit)).ok()?;
-    let lab = content(&text)?;
-    let others = |lab: &Value| {
-        let mut lab = lab.clone();
-        lab.as_object_mut().map(|keys| keys.shift_remove(TOPOLOGY));
-        lab
-    };
-    if others(&lab) != others(right) {
-        return None;
-    }
-    // JSON is also YAML.
-    let wrong = load_text(&loaded.lab.file.name, &with_expectations(&lab, loaded).to_string()).ok()?;
-    let warnings = wrong.warnings.iter().map(|warning| warning.code.to_string()).collect();
+    let mut lab = right.clone();
+    lab[TOPOLOGY] = content(&yaml::sections(&text, &[TOPOLOGY]))?[TOPOLOGY].take();
+
+    let own_warnings = WARNINGS.iter().filter(|(lab, _)| *lab == loaded.lab.file.name);
+    let warnings = own_warnings.map(|(_, code)| code.to_string()).collect();
     let mut changes = Vec::new();
     compare(Some(&lab[TOPOLOGY]), Some(&right[TOPOLOGY]), &mut Vec::new(), &mut changes);
     let nodes = right[TOPOLOGY][NODES].as_object().into_iter().flatten();

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::exercise::Exercise;
-use super::files::template;
+use super::included::template;
 use labrun_lab::model::{Lang, Question};
 use labrun_lab::{Diagnostic, localized};
 use labrun_mutants::Diagnosis;

@@ -1,6 +1,6 @@
 //! Checks the course for every included lab, also for new ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use serde_json::Value;
@@ -11,7 +11,7 @@ use labrun_lab::answers::{Grade, grade};
 use labrun_lab::library::builtin_labs;
 use labrun_lab::validate;
 
-static EXERCISES: LazyLock<Vec<Exercise>> = LazyLock::new(|| exercises(Lang::En).unwrap());
+static EXERCISES: LazyLock<Vec<Exercise>> = LazyLock::new(|| exercises(Lang::En, load_outline).unwrap());
 
 #[test]
 fn every_included_lab_is_a_task_with_a_mistake_that_a_mutant_describes() {
@@ -30,6 +30,41 @@ fn every_included_lab_is_a_task_with_a_mistake_that_a_mutant_describes() {
     let mut names: Vec<String> = catalogue(Lang::En).unwrap().into_iter().map(|entry| entry.name).collect();
     names.retain(|name| !EXCLUDED_LABS.contains(&name.as_str()));
     assert_eq!(known, names, "the order is that of the catalogue");
+}
+
+#[test]
+fn each_mutant_changes_only_the_topology_and_has_the_listed_warnings() {
+    let (mut listed, mut found) = (BTreeSet::new(), BTreeSet::new());
+    for Exercise { loaded, mistake, entry, .. } in EXERCISES.iter() {
+        let mut text = loaded.source_text.clone();
+        for edit in &mistake.mutant.edits {
+            text = labrun_mutants::edited(&text, edit).unwrap();
+        }
+        assert_eq!(mistake::content(&text).as_ref(), Some(&mistake.lab), "{}", entry.name);
+
+        // JSON is also YAML.
+        let wrong = mistake::with_expectations(&mistake.lab, loaded).to_string();
+        let warnings = labrun_lab::load_text(&entry.name, &wrong).unwrap().warnings;
+        found.extend(warnings.iter().map(|warning| (&entry.name, warning.code.to_string())));
+        listed.extend(mistake.warnings.iter().map(|code| (&entry.name, code.clone())));
+    }
+    assert_eq!(listed, found, "correct `WARNINGS` in mistake.rs");
+}
+
+#[test]
+fn the_outlines_give_the_same_course_as_the_whole_labs() {
+    let whole = |name: &str| {
+        let loaded = labrun_lab::load(&format!("builtin:{name}"))?;
+        Ok(Outline { content: mistake::content(&loaded.source_text).unwrap(), loaded })
+    };
+    let of_whole_labs = exercises(Lang::En, whole).unwrap();
+    for lang in [Lang::En, Lang::Ru] {
+        let (short, long) = (files(&EXERCISES, lang).unwrap(), files(&of_whole_labs, lang).unwrap());
+        assert_eq!(short.len(), long.len());
+        for (short, long) in short.iter().zip(&long) {
+            assert_eq!((&short.path, &short.text), (&long.path, &long.text));
+        }
+    }
 }
 
 /// The settings of all nodes with the defaults for their kind, by their paths.

@@ -2,11 +2,12 @@
 
 use indexmap::IndexMap;
 use serde::Serialize;
+use serde_json::json;
 
-use super::diagnostic::LabError;
-use super::library::builtin_labs;
-use super::load::load;
-use super::model::{LabFile, Lang, Span, Topology};
+use super::diagnostic::{Code, Diagnostic, LabError};
+use super::library::{LAB_FILE, builtin_labs};
+use super::load::read_sections;
+use super::model::{LabFile, Lang, Span, Text, Topology};
 use super::order::waves;
 
 /// A lab in the catalogue, in one language.
@@ -52,13 +53,25 @@ impl Entry {
 
 /// The included labs. Each one follows the labs that it names in `after`.
 pub fn catalogue(lang: Lang) -> Result<Vec<Entry>, LabError> {
-    let entries = builtin_labs().map(|name| Ok(Entry::of(&load(&format!("builtin:{name}"))?.lab.file, lang)));
-    let mut entries = entries.collect::<Result<Vec<Entry>, LabError>>()?;
+    let mut entries = Vec::new();
+    for name in builtin_labs() {
+        let lab = described(name).map_err(|finding| LabError::one(name, finding))?;
+        entries.push(Entry::of(&lab, lang));
+    }
+
     let needs: Vec<_> = entries.iter().map(|entry| (entry.name.as_str(), entry.after.as_slice())).collect();
     // A test excludes cycles among the included labs.
     let order: Vec<String> = waves(&needs).unwrap_or_default().concat().into_iter().map(str::to_owned).collect();
     entries.sort_by_key(|entry| order.iter().position(|name| *name == entry.name));
     Ok(entries)
+}
+
+/// An included lab with only the keys that its entry shows. Tests have validated it.
+fn described(name: &str) -> Result<LabFile, Diagnostic> {
+    let mut keys = read_sections(&format!("labs/{name}/{LAB_FILE}"), &["lab", "name", "lang", "about", "topology"])?;
+    keys["title"] = json!("");
+    keys["parts"] = json!([]);
+    serde_json::from_value(keys).map_err(|error| Diagnostic::error(Code::WrongType, Text::of(&error)))
 }
 
 fn nodes(topology: &Topology) -> IndexMap<String, usize> {
@@ -114,6 +127,14 @@ mod tests {
                 page == current,
                 "docs/students/labs.md is not current: run `LABRUN_WRITE_DOCS=1 cargo test -p labrun-lab catalogue`"
             );
+        }
+    }
+
+    #[test]
+    fn each_entry_is_that_of_the_whole_lab() {
+        for entry in catalogue(Lang::En).expect("valid labs") {
+            let whole = crate::load(&format!("builtin:{}", entry.name)).expect("a valid lab");
+            assert_eq!(entry, Entry::of(&whole.lab.file, Lang::En));
         }
     }
 

@@ -35,8 +35,8 @@ pub use labrun_yaml as yaml;
 pub use labrun_yaml::diagnostic::{Code, Diagnostic, LabError};
 pub use labrun_yaml::{diagnostic, indentation, secrets};
 pub use load::{
-    for_projects, included_check, load, load_changed, load_text, load_text_in, on_topology, with_checks_of,
-    with_topology,
+    Outline, for_projects, included_check, load, load_changed, load_outline, load_text, load_text_in, on_topology,
+    with_checks_of, with_topology,
 };
 pub use meaning::{MAX_NODES, RESERVED, ROLES, reserved_roles};
 pub use model::in_place;

@@ -14,4 +14,4 @@ pub use bounds::MAX_BYTES;
 pub use labrun_formats::config::value as of_patroni;
 pub use labrun_formats::yaml::{Data, Entry, Node, PlainScalars};
 pub use parser::parse;
-pub use value::{block, kind, typed, value};
+pub use value::{block, kind, sections, typed, value};

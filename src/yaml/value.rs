@@ -38,11 +38,34 @@ pub fn block(value: &impl serde::Serialize) -> Result<String, String> {
     Ok(text.trim_end().to_owned())
 }
 
+/// The lines of these top-level keys, so that the rest of a long file need not be parsed.
+///
+/// It is only for files of labrun's own: each key must begin its line, without quotes, and no alias may refer to another section.
+pub fn sections(text: &str, keys: &[&str]) -> String {
+    let mut kept = String::new();
+    let mut is_wanted = false;
+    for line in text.split_inclusive('\n') {
+        if line.starts_with(|first: char| first.is_ascii_alphabetic()) {
+            is_wanted = line.split_once(':').is_some_and(|(key, _)| keys.contains(&key));
+        }
+        if is_wanted {
+            kept.push_str(line);
+        }
+    }
+    kept
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_section_has_the_lines_up_to_the_next_key() {
+        let text = "# head\na: 1\nb:\n  a: 2\n\n  c: 3\nbb: 4\nd:\n- 5\n";
+        assert_eq!(sections(text, &["b", "d"]), "b:\n  a: 2\n\n  c: 3\nd:\n- 5\n");
+    }
 
     #[test]
     fn an_integer_above_64_bits_keeps_its_digits() {

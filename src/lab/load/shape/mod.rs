@@ -1,6 +1,6 @@
 //! Validates the tree of a file against the JSON Schema, and reports all findings at once.
 //!
-//! It supports only the keywords that the schemas of [`super::schema`] use: `$ref`, `type`, `properties`, `required`,
+//! It supports only the keywords that the schemas of [`crate::schema`] use: `$ref`, `type`, `properties`, `required`,
 //! `additionalProperties`, `items`, `const`, `oneOf`, `anyOf`, `minimum`, `maximum`, `pattern`.
 
 mod choice;
