@@ -1,4 +1,4 @@
-//! Runs and marks that released versions have written. Each archive in `released/` has the name of its commit.
+//! Runs, marks, series and courses that released versions have written. Each archive in `released/` has the name of its commit.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use crate::support::Sandbox;
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/released");
 /// The first one could not grade.
-pub const VERSIONS: [&str; 6] = ["3985df3", "2552d10", "5e0c002e", "913d83e5", "e03a00fa", "45246a96"];
+pub const VERSIONS: [&str; 7] = ["3985df3", "2552d10", "5e0c002e", "913d83e5", "e03a00fa", "45246a96", "c01c0462"];
 
 /// Returns the folder with `run` and `marks`.
 pub fn unpack(version: &str, into: &Path) -> PathBuf {
@@ -70,7 +70,29 @@ fn the_marks_of_each_version_open_completely() {
 }
 
 #[test]
+fn a_series_opens_completely_and_can_be_compared() {
+    let sandbox = Sandbox::new();
+    let folder = unpack("c01c0462", sandbox.dir()).join("series");
+    let file = folder.join("series.json");
+    let opened = serde_json::to_value(labrun::report::read_series(&file).unwrap()).unwrap();
+    assert_eq!(lost("series", &json(file), &opened), Vec::<String>::new());
+
+    let folder = folder.to_str().unwrap();
+    let compared = sandbox.labrun(&["compare", folder, folder, "--names", "old", "same"]).ends(0);
+    assert!(compared.out.contains("| old "), "{}", compared.out);
+}
+
+#[test]
+fn the_task_and_the_solution_of_a_course_are_still_valid() {
+    let sandbox = Sandbox::new();
+    let lab = unpack("2552d10", sandbox.dir()).join("course/instructor/labs/01-ha-postgres");
+    for file in ["lab.yaml", "given.yaml"] {
+        sandbox.labrun(&["validate", lab.join(file).to_str().unwrap()]).ends(0);
+    }
+}
+
+#[test]
 fn the_archives_are_small_and_all_used() {
     let sizes: Vec<_> = fs::read_dir(RELEASED).unwrap().map(|file| file.unwrap().metadata().unwrap().len()).collect();
-    assert!(sizes.len() == VERSIONS.len() && sizes.iter().sum::<u64>() <= 1_000_000, "{sizes:?}");
+    assert!(sizes.len() == VERSIONS.len() && sizes.iter().sum::<u64>() <= 1_200_000, "{sizes:?}");
 }
