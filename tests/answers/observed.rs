@@ -9,7 +9,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::projects::Generated;
-use crate::attached::project::{CommandResult, compose, docker, run_compose, with_base_images};
+use crate::attached::project::{CommandResult, compose, docker, run_compose};
 use crate::support::until;
 
 /// The nodes after each command. All files and variables are edited after the first start.
@@ -45,7 +45,6 @@ pub fn knows_pull_policy() -> bool {
 }
 
 pub fn of(project: &Generated) -> Observed {
-    with_base_images();
     let started = Started { project, dir: tempfile::tempdir().unwrap() };
     for (path, text) in project.files() {
         started.write(&path, &text);

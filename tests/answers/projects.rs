@@ -112,7 +112,7 @@ impl Generated {
         let mut files = vec![("compose.yaml".to_owned(), self.compose(true))];
         files.push(("patroni".to_owned(), FAKE_PATRONI.to_owned()));
         for path in DOCKERFILES {
-            let mut text = "FROM debian:12-slim\nCOPY patroni /usr/local/bin/\n".to_owned();
+            let mut text = format!("FROM {}\nCOPY patroni /usr/local/bin/\n", base_image());
             for node in self.nodes.iter().filter(|node| node.dockerfile == path) {
                 text += &node.copies();
             }
@@ -133,7 +133,7 @@ impl Generated {
                 text += &port_lines(&[&node.sql, &node.rest]);
             }
         }
-        text += "  haproxy:\n    image: debian:12-slim\n    command: sleep 600\n    stop_signal: SIGKILL\n";
+        text += &format!("  haproxy:\n    image: {}\n    command: sleep 600\n    stop_signal: SIGKILL\n", base_image());
         if has_ports {
             text += &port_lines(&[&self.entry_point]);
         }
@@ -234,4 +234,9 @@ impl Port {
     pub fn is_exposed(&self) -> bool {
         self.exposed.is_some()
     }
+}
+
+/// The replacement that `make test` has built, so that the quick tier needs no registry. Otherwise Compose pulls the original.
+fn base_image() -> String {
+    format!("{}debian:12-slim", std::env::var("LABRUN_IMAGE_PREFIX").unwrap_or_default())
 }

@@ -78,7 +78,7 @@ fn a_series_opens_completely_and_can_be_compared() {
     assert_eq!(lost("series", &json(file), &opened), Vec::<String>::new());
 
     let folder = folder.to_str().unwrap();
-    let compared = sandbox.labrun(&["compare", folder, folder, "--names", "old", "same"]).ends(0);
+    let compared = sandbox.labrun(&["compare", folder, folder, "--names", "old", "same", "--to", "compared"]).ends(0);
     assert!(compared.out.contains("| old "), "{}", compared.out);
 }
 

@@ -97,7 +97,8 @@ mod tests {
     const NODE: &str = include_str!("../../tests/data/postgres0.yml");
 
     fn refusal(slip: &str) -> Option<String> {
-        let files = [("a".to_owned(), NODE.to_owned()), ("b".to_owned(), slip.to_owned())];
+        let asynchronous = NODE.replace("    synchronous_mode: true\n", "");
+        let files = [("a".to_owned(), asynchronous), ("b".to_owned(), slip.to_owned())];
         merged(&files, &[]).unwrap().checked_config().err().map(|error| error.to_string())
     }
 
