@@ -300,7 +300,13 @@ impl World {
     fn wait_for_promotion(&mut self, node: usize, running: &Running) {
         match self.server(node).filter(|server| server.epoch == running.epoch) {
             None => self.end_job(node, Err("PostgreSQL ended during the promotion")),
-            Some(_) if running.step == 0 && self.waits_for_archive(node) => self.job_step(node, 10 * POLL_INTERVAL),
+            Some(_) if running.step == 0 && self.waits_for_archive(node) => {
+                // Another node may do without the archive (agent: `archive_wait::wait_while_failing`).
+                if self.now - running.since >= self.ttl() {
+                    return self.end_job(node, Err("`restore_command` fails"));
+                }
+                self.job_step(node, 10 * POLL_INTERVAL);
+            }
             Some(_) if running.step == 0 => {
                 if !self.faults_ended && self.random.percent(self.plan.failed_promotions) {
                     return self.end_job(node, Err("the pre_promote script exited with code 1"));
