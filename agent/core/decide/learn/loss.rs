@@ -111,7 +111,22 @@ fn is_empty(cluster: &Cluster) -> bool {
 
 fn has_gone_back(before: &Cluster, found: &Cluster) -> bool {
     let versions = |keys: &Cluster| [version(&keys.config), version(&keys.status), version(&keys.sync)];
-    versions(before).into_iter().zip(versions(found)).any(|(old, new)| new.is_some() && new < old)
+    let has_older_key = versions(before).into_iter().zip(versions(found)).any(|(old, new)| new.is_some() && new < old);
+    has_older_key || has_lost_leader_key(before, found)
+}
+
+/// A backup can lack the status key, whose version would show its age. If its leader key passed for a new one, or its lack of
+/// one for the end of the lease, another node would become a primary beside the real leader.
+fn has_lost_leader_key(before: &Cluster, found: &Cluster) -> bool {
+    if let (Some(last), Some(key)) = (&before.leader, &found.leader)
+        && key.created < last.created
+    {
+        return true;
+    }
+
+    // No change of the leader removes the status key.
+    let has_lost_status = before.status.is_some() && found.status.is_none();
+    has_lost_status && before.leader != found.leader
 }
 
 fn has_leader_acted(before: &Cluster, found: &Cluster) -> bool {

@@ -236,3 +236,25 @@ fn a_failsafe_key_with_a_lower_version_is_lost_only_together_with_other_keys() {
         assert_eq!(view.facts.loss.failsafe.is_some(), is_lost);
     }
 }
+
+#[test]
+fn a_backup_without_the_status_key_does_not_make_its_leader_a_primary() {
+    for last_leader in [Some(LeaderKey { name: "pg2".into(), session: 2, created: 100 }), None] {
+        let mut view = running(replica());
+        read(&mut view, EARLIER, |keys| keys.leader = last_leader);
+
+        read(&mut view, NOW, |keys| {
+            keys.leader = Some(LeaderKey { name: "pg1".into(), session: 1, created: 50 });
+            keys.status = None;
+        });
+
+        assert_eq!(first(&view), Write::DropLeader { created: 50 }.into());
+    }
+}
+
+#[test]
+fn a_backup_without_the_status_and_leader_keys_does_not_end_the_lease() {
+    let mut view = running(replica());
+    read(&mut view, NOW, |keys| (keys.leader, keys.status) = (None, None));
+    assert!(decide(&view, NOW).status.contains("until the former leader's lease has ended"));
+}
