@@ -61,6 +61,8 @@ pub struct Node {
     pub stopped_in_vain: Option<u64>,
     /// When the agent last read another version of the sync key, on the node's clock.
     pub read_new_sync_key: u64,
+    /// When its agent last read another version of the config key.
+    pub read_new_config: u64,
     /// When the watchdog would reset the machine, on the node's clock.
     pub watchdog_due: Option<u64>,
     pub agent_frozen: bool,
@@ -112,6 +114,7 @@ impl Node {
             bound_by: (0, 0),
             stopped_in_vain: None,
             read_new_sync_key: 0,
+            read_new_config: 0,
             watchdog_due: None,
             agent_frozen: false,
             server_frozen: false,

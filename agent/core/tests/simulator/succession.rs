@@ -47,7 +47,9 @@ impl World {
     pub fn check_start_after_limit(&mut self, node: usize) {
         let at = &self.nodes[node];
         let is_bound = at.agent.as_ref().is_some_and(|agent| agent.view().facts.succession.limit.is_some());
-        if is_bound && at.stopped_in_vain.is_some_and(|stopped| stopped > at.read_new_sync_key) {
+        // A standby's takeover names the versions of both keys, so a write of either frees the leader.
+        let freed = at.read_new_sync_key.max(at.read_new_config);
+        if is_bound && at.stopped_in_vain.is_some_and(|stopped| stopped > freed) {
             let name = &self.names[node];
             self.report_violation(format!("{name} starts again although its standbys may have decided to take over"));
         }
@@ -57,8 +59,13 @@ impl World {
     pub fn watch_sync_version(&mut self, node: usize, found: &Cluster) {
         let version = |keys: &Cluster| keys.sync.as_ref().map(|key| key.version);
         let known = self.nodes[node].agent.as_ref().and_then(|agent| agent.view().dcs.cluster.as_ref());
+        let config_version = |keys: &Cluster| keys.config.as_ref().map(|key| key.version);
+        let has_new_config = known.and_then(config_version) != config_version(found);
         if known.and_then(version) != version(found) {
             self.nodes[node].read_new_sync_key = self.clock(node);
+        }
+        if has_new_config {
+            self.nodes[node].read_new_config = self.clock(node);
         }
     }
 
