@@ -125,8 +125,12 @@ fn has_lost_leader_key(before: &Cluster, found: &Cluster) -> bool {
     }
 
     // No change of the leader removes the status key.
-    let has_lost_status = before.status.is_some() && found.status.is_none();
-    has_lost_status && before.leader != found.leader
+    if before.status.is_some() {
+        return found.status.is_none() && before.leader != found.leader;
+    }
+
+    // With no version to compare, the end of a lease looks the same as a backup from the time of an election.
+    before.leader.is_some() && found.leader.is_none()
 }
 
 fn has_leader_acted(before: &Cluster, found: &Cluster) -> bool {

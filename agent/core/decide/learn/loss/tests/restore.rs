@@ -258,3 +258,17 @@ fn a_backup_without_the_status_and_leader_keys_does_not_end_the_lease() {
     read(&mut view, NOW, |keys| (keys.leader, keys.status) = (None, None));
     assert!(decide(&view, NOW).status.contains("until the former leader's lease has ended"));
 }
+
+#[test]
+fn a_backup_without_a_leader_key_does_not_end_the_lease_while_the_status_key_is_missing() {
+    for backup_has_status in [false, true] {
+        let mut view = running(replica());
+        let status = view.dcs.cluster.clone().unwrap().status.filter(|_| backup_has_status);
+        read(&mut view, EARLIER, |keys| keys.status = None);
+        assert!(view.facts.loss.old_lease.is_none());
+
+        read(&mut view, NOW, |keys| (keys.leader, keys.status) = (None, status));
+
+        assert!(decide(&view, NOW).status.contains("until the former leader's lease has ended"));
+    }
+}
