@@ -138,6 +138,7 @@ impl World {
     /// Sends the next write of the list.
     pub fn next_write(&mut self, node: usize, writes: Box<Writes>) {
         self.watch_hung_leader(node, &writes.now);
+        self.watch_lagging_candidate(node, &writes.now);
         self.watch_twin(node, &writes.now);
         let request = Request::Write { name: self.name_in_file(node).clone(), write: writes.now.clone() };
         self.ask_zookeeper(node, Purpose::Writes(writes), request);

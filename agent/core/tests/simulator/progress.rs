@@ -34,6 +34,8 @@ pub struct Trial {
     since: u64,
     /// The sync key before a hung leader changed it. Such a change excuses nothing.
     key_before_hang: Option<Sync>,
+    /// A node that has asked for the lease beyond the allowed lag, as a requested candidate may. Its own keys then hide that lag.
+    lagging_candidate: Option<usize>,
 }
 
 impl World {
@@ -45,7 +47,7 @@ impl World {
         self.repair(Repair::ZooKeeper);
         self.repair(Repair::Writes);
         let last = self.draw_upheaval();
-        self.trial = Some(Trial { since: self.now, key_before_hang: None });
+        self.trial = Some(Trial { since: self.now, key_before_hang: None, lagging_candidate: None });
         if self.allows(Fault::Upheaval(last)) {
             self.inject(Fault::Upheaval(last));
         }
@@ -60,6 +62,19 @@ impl World {
             trial.key_before_hang = Some(self.zookeeper.keys.sync());
             // The worst moment to lose its machine.
             self.after(500, Target::World, Event::Follows(Fault::KillNode(node)));
+        }
+    }
+
+    /// Called for each write that is sent.
+    pub fn watch_lagging_candidate(&mut self, node: usize, write: &Write) {
+        let is_requested =
+            self.zookeeper.keys.failover().and_then(|key| key.candidate.as_ref()) == Some(&self.names[node]);
+        if matches!(write, Write::AcquireLeader { .. })
+            && is_requested
+            && self.lags(node)
+            && let Some(trial) = &mut self.trial
+        {
+            trial.lagging_candidate = Some(node);
         }
     }
 
@@ -148,8 +163,8 @@ impl World {
             leader.is_some_and(|leader| !self.neighbours(leader).any(|it| self.may_confirm(leader, it)));
         let has_no_record = self.nodes[node].moves > 0 && self.nodes[node].has_rebooted;
         let has_no_witness = !self.neighbours(node).any(|it| self.is_in_failsafe_key(it));
-        let needs_archive =
-            leader.is_some_and(|it| self.nodes[it].data.standby_signal && self.nodes[it].data.is_restored);
+        let needs_archive = trial.lagging_candidate == Some(node)
+            || leader.is_some_and(|it| self.nodes[it].data.standby_signal && self.nodes[it].data.is_restored);
         let exceptions = [
             (Exception::Pause, is_on("pause")),
             (Exception::KeysExcludeIt, !self.keys_allow(node, trial)),
@@ -182,10 +197,13 @@ impl World {
             sync.names(&self.names[*it]) && !data.is_restored && self.wal.contains(tip, data.tip)
         });
         let by_sync_key = !sync.is_active() || (sync.names(name) && votes.count() >= sync.quorum as usize);
-        let limit = self.plan.dynamic["maximum_lag_on_failover"].as_u64();
-        let lags = Some(keys.optime().since(self.wal.end(tip))) > limit;
         let ended = keys.history.as_ref().and_then(|history| history.value.last_timeline());
         let is_outdated = self.plan.dynamic["check_timeline"] == true && Some(self.wal.timeline(tip)) <= ended;
-        self.is_in_failsafe_key(node) && (sync.is_leader(name) || (by_sync_key && !lags && !is_outdated))
+        self.is_in_failsafe_key(node) && (sync.is_leader(name) || (by_sync_key && !self.lags(node) && !is_outdated))
+    }
+
+    fn lags(&self, node: usize) -> bool {
+        let lag = self.zookeeper.keys.optime().since(self.wal.end(self.nodes[node].data.tip));
+        Some(lag) > self.plan.dynamic["maximum_lag_on_failover"].as_u64()
     }
 }
