@@ -10,9 +10,10 @@ use crate::course::{Course, Work};
 use crate::examine::{Examined, examine};
 use crate::handed_lab;
 use crate::intake::assemble::Supplied;
-use crate::intake::guessed::Guessed;
+use crate::intake::guessed::{Guessed, doubt_about_names};
 use crate::intake::project::Chosen;
-use crate::intake::{Delivery, env_template, project};
+use crate::intake::unpack::Names;
+use crate::intake::{Delivery, Unpacked, env_template, project};
 use crate::mark::{Basis, IN_CONTAINERS, Outcome, Points, Status};
 use crate::store::Folder;
 
@@ -38,8 +39,8 @@ pub fn prepare(
         folder.clear_files().map_err(Text::of).and_then(|()| delivery.unpack(&folder.files()).map_err(Text::of));
     let basis = Basis { files: folder.digest(), ..basis };
     let mut outcome = Outcome::new(name, delivery, basis);
-    let folders = match unpacked {
-        Ok(folders) => folders,
+    let Unpacked { folders, names } = match unpacked {
+        Ok(unpacked) => unpacked,
         Err(why) => return done(outcome.open(why)),
     };
     if let Some((course, supplied)) = course.and_then(|course| Some((course, course.supplied()?))) {
@@ -50,7 +51,7 @@ pub fn prepare(
         Some(course) => project::choose_lab(&folders, course.name()),
         None => project::choose(&folders, expected),
     };
-    let Some(chosen) = chosen else { return done(outcome.open(Text::each(|_| nothing(lab)))) };
+    let Some(mut chosen) = chosen else { return done(outcome.open(Text::each(|_| nothing(lab)))) };
     if lab.is_none()
         && let Some(why) = project::other_lab(&chosen.dir, expected)
     {
@@ -68,10 +69,19 @@ pub fn prepare(
             "the submission contains several projects, and it is not clear which one is the latest"
         ));
     }
-    if let Some(course) = lab {
-        return lab_of_student(outcome, chosen, course);
+
+    let doubt = if names == Names::Guessed { doubt_about_names(&chosen.root) } else { None };
+    chosen.doubts_if_failed.extend(doubt.clone());
+    let mut prepared = match lab {
+        Some(course) => lab_of_student(outcome, chosen, course),
+        None => examined(outcome, chosen, course, expected),
+    };
+    if let Prepared::Done(outcome) = &mut prepared
+        && outcome.errors().next().is_some()
+    {
+        outcome.attention.extend(doubt);
     }
-    examined(outcome, chosen, course, expected)
+    prepared
 }
 
 /// Completes the student's files with those of the lab.

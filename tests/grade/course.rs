@@ -137,7 +137,7 @@ pub fn write_files(folder: &Path, files: &Files) {
 }
 
 /// A zip file whose names begin with these bytes, as they are.
-fn zip(files: &Files, folder: &[u8]) -> Vec<u8> {
+pub fn zip(files: &Files, folder: &[u8]) -> Vec<u8> {
     // The writer accepts only UTF-8, so the bytes replace a placeholder of the same length.
     let place = "?".repeat(folder.len());
     let mut archive = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));

@@ -116,6 +116,28 @@ fn a_rejection_by_an_earlier_version_stays_until_it_is_replaced() {
 }
 
 #[test]
+fn a_mistake_beside_a_guessed_name_of_a_file_needs_a_person() {
+    let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let wrong = course::edited(course::reference(), &[("docker-compose.yml", "services:", "services: [")]);
+    for (student, mut files, other) in
+        [("anna", wrong.clone(), "????.cfg"), ("bo", wrong, "????.pdf"), ("cy", course::reference(), "????.cfg")]
+    {
+        files.push((other.to_owned(), String::new()));
+        let mut packed = course::zip(&files, b"");
+        while let Some(at) = packed.windows(4).position(|bytes| bytes == b"????") {
+            // "схем" in code page 866.
+            packed[at..at + 4].copy_from_slice(b"\xe1\xe5\xa5\xac");
+        }
+        fs::write(dir.path().join(format!("{student}.zip")), packed).unwrap();
+    }
+
+    assert!(grade(dir.path(), to.path(), &["--lint-only"]).ends(3).err.contains(".cfg` is a guess"));
+
+    let results: Vec<_> = marks(to.path()).iter().map(result).collect();
+    assert_eq!(results, [Expected::Open, Expected::Wrong, Expected::Right]);
+}
+
+#[test]
 fn a_project_of_another_lab_needs_a_person() {
     let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let project =

@@ -20,7 +20,7 @@ use labrun_operation::file_error::{FileAct, FileError};
 
 use identity::{Identity, Named, Naming};
 use unpack::folder::Budget;
-use unpack::{UnpackError, is_archive};
+use unpack::{Names, UnpackError, is_archive};
 
 /// The files of one student.
 #[derive(Debug, Clone)]
@@ -139,16 +139,26 @@ fn only_folder(folder: &Path) -> Result<Option<PathBuf>, FileError> {
     Ok(is_of_course.then_some(inner))
 }
 
+/// The unpacked files of one student.
+#[derive(Debug)]
+pub struct Unpacked {
+    /// The folder of each part, with its place among several archives.
+    pub folders: Vec<(PathBuf, u64)>,
+    /// Whether the names of the files are certain.
+    pub names: Names,
+}
+
 impl Delivery {
-    /// Unpacks the files to `folder`. Returns the folder of each part, with its place among several archives.
-    pub fn unpack(&self, folder: &Path) -> Result<Vec<(PathBuf, u64)>, UnpackError> {
+    /// Unpacks the files to `folder`.
+    pub fn unpack(&self, folder: &Path) -> Result<Unpacked, UnpackError> {
         let mut budget = Budget::default();
         let is_loose = |part: &&Part| part.path.is_file() && !is_archive(name_of(part));
         let (loose, packed): (Vec<&Part>, Vec<&Part>) = self.parts.iter().partition(is_loose);
         let mut folders = Vec::new();
+        let mut names = Names::Certain;
         // Single files belong together.
         for part in &loose {
-            unpack::unpack(&part.path, name_of(part), folder, &mut budget)?;
+            names = names.max(unpack::unpack(&part.path, name_of(part), folder, &mut budget)?);
         }
         if let Some(part) = loose.last() {
             folders.push((folder.to_owned(), part.named.order));
@@ -156,10 +166,10 @@ impl Delivery {
         let is_alone = self.parts.len() == 1;
         for (number, part) in packed.into_iter().enumerate() {
             let target = if is_alone { folder.to_owned() } else { folder.join(format!("submission-{}", number + 1)) };
-            unpack::unpack(&part.path, name_of(part), &target, &mut budget)?;
+            names = names.max(unpack::unpack(&part.path, name_of(part), &target, &mut budget)?);
             folders.push((target, part.named.order));
         }
-        Ok(folders)
+        Ok(Unpacked { folders, names })
     }
 }
 
@@ -196,7 +206,7 @@ mod tests {
         assert_eq!(found(dir.path()), [("An".to_owned(), 1), ("Bo".to_owned(), 2)]);
         let bo = &find(dir.path(), Path::new("/nowhere")).unwrap().deliveries[1];
         let to = tempfile::tempdir().unwrap();
-        assert_eq!(bo.unpack(to.path()).unwrap(), [(to.path().to_owned(), 0)]);
+        assert_eq!(bo.unpack(to.path()).unwrap().folders, [(to.path().to_owned(), 0)]);
         assert!(to.path().join("a.yml").exists() && to.path().join("b.yml").exists());
     }
 

@@ -6,12 +6,12 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, SystemTime};
 
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, UTF_8};
 use flate2::read::MultiGzDecoder;
 use zip::result::ZipError;
 
 use super::folder::{Budget, Entry, MAX_BYTES, MAX_FILES, create_folder, write};
-use super::{UnpackError, names};
+use super::{Names, UnpackError, names};
 
 /// The program that reads other formats (package libarchive-tools).
 const CONVERTER: &str = "bsdtar";
@@ -45,7 +45,7 @@ impl Format {
 const OTHERS: [&[u8]; 5] = [b"Rar!\x1a\x07", b"7z\xbc\xaf\x27\x1c", b"\xfd7zXZ\0", b"BZh", b"\x28\xb5\x2f\xfd"];
 
 /// Unpacks an archive to a folder.
-pub fn unpack(path: &Path, format: Format, folder: &Path, budget: &mut Budget) -> Result<(), UnpackError> {
+pub fn unpack(path: &Path, format: Format, folder: &Path, budget: &mut Budget) -> Result<Names, UnpackError> {
     let open = || File::open(path).map_err(|source| UnpackError::of_file(path, source));
     match format {
         Format::Zip => unzip(open()?, folder, budget),
@@ -60,13 +60,14 @@ pub fn unpack(path: &Path, format: Format, folder: &Path, budget: &mut Budget) -
             }
             // A single compressed file.
             let name = path.file_stem().unwrap_or_default().to_string_lossy();
-            write(folder, &Entry { path: &name, is_program: false, modified: None }, &mut decompressed()?, budget)
+            write(folder, &Entry { path: &name, is_program: false, modified: None }, &mut decompressed()?, budget)?;
+            Ok(Names::Certain)
         }
         Format::Other => untar(|| Converter::start(path).map(BufReader::new), folder, budget),
     }
 }
 
-fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackError> {
+fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<Names, UnpackError> {
     let damaged = |error: ZipError| match error {
         ZipError::UnsupportedArchive(ZipError::PASSWORD_REQUIRED) => UnpackError::Encrypted,
         error => UnpackError::Damaged(error.to_string()),
@@ -97,7 +98,7 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
             });
         write(folder, &Entry { path: &name, is_program, modified }, &mut file, budget)?;
     }
-    Ok(())
+    Ok(if encoding == UTF_8 { Names::Certain } else { Names::Guessed })
 }
 
 /// `open` gives the tar from its start.
@@ -105,7 +106,7 @@ fn untar<R: Read>(
     open: impl Fn() -> Result<R, UnpackError>,
     folder: &Path,
     budget: &mut Budget,
-) -> Result<(), UnpackError> {
+) -> Result<Names, UnpackError> {
     let damaged = |error: std::io::Error| UnpackError::Damaged(error.to_string());
     let mut archive = tar::Archive::new(open()?);
     let mut encoding = None;
@@ -123,7 +124,7 @@ fn untar<R: Read>(
         let modified = entry.header().mtime().ok().and_then(|seconds| time(i64::try_from(seconds).ok()?));
         write(folder, &Entry { path: &name, is_program, modified }, &mut entry, budget)?;
     }
-    Ok(())
+    Ok(if encoding.is_none() { Names::Certain } else { Names::Guessed })
 }
 
 /// The encoding of a tar in which `name` is not UTF-8. A tar has no list of its names, so it is read a second time, but no

@@ -13,6 +13,7 @@ use walkdir::DirEntry;
 use super::identity::{ENDINGS, strip_ignoring_case};
 use archive::Format;
 use folder::Budget;
+pub use names::Names;
 
 /// How deep archives can be nested.
 const MAX_NESTED: usize = 4;
@@ -65,28 +66,30 @@ impl UnpackError {
 
 /// Unpacks a file or copies a folder to `folder`. `name` is the file's name for files that are no archives. Archives
 /// inside are unpacked beside themselves.
-pub fn unpack(path: &Path, name: &str, folder: &Path, budget: &mut Budget) -> Result<(), UnpackError> {
+pub fn unpack(path: &Path, name: &str, folder: &Path, budget: &mut Budget) -> Result<Names, UnpackError> {
+    let mut names = Names::Certain;
     if path.is_dir() {
         folder::copy(path, folder, budget)?;
     } else {
         match Format::of(path).map_err(|source| UnpackError::of_file(path, source))?.filter(|_| is_archive(name)) {
-            Some(format) => archive::unpack(path, format, folder, budget)?,
+            Some(format) => names = archive::unpack(path, format, folder, budget)?,
             None => folder::copy_file(path, folder, name, budget)?,
         }
     }
-    nested(folder, budget, 1)
+    Ok(names.max(nested(folder, budget, 1)?))
 }
 
 /// Unpacks an archive with the submissions of a course, without the archives in it. Its size is not limited, because the
 /// instructor downloaded it.
-pub fn unpack_outer(path: &Path, folder: &Path) -> Result<(), UnpackError> {
+pub fn unpack_outer(path: &Path, folder: &Path) -> Result<Names, UnpackError> {
     let format = Format::of(path).map_err(|source| UnpackError::of_file(path, source))?;
     let format = format.ok_or_else(|| UnpackError::Damaged(localized!("это не архив", "it is not an archive")))?;
     archive::unpack(path, format, folder, &mut Budget::unlimited())
 }
 
 /// Unpacks the archives in a folder, and those in them.
-fn nested(folder: &Path, budget: &mut Budget, depth: usize) -> Result<(), UnpackError> {
+fn nested(folder: &Path, budget: &mut Budget, depth: usize) -> Result<Names, UnpackError> {
+    let mut names = Names::Certain;
     for path in files(folder) {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let Some(stem) = ENDINGS.iter().find_map(|ending| strip_ignoring_case(&name, ending)) else { continue };
@@ -98,11 +101,11 @@ fn nested(folder: &Path, budget: &mut Budget, depth: usize) -> Result<(), Unpack
         while target.exists() {
             target.as_mut_os_string().push("-unpacked");
         }
-        archive::unpack(&path, format, &target, budget)?;
+        names = names.max(archive::unpack(&path, format, &target, budget)?);
         let _ = fs::remove_file(&path);
-        nested(&target, budget, depth + 1)?;
+        names = names.max(nested(&target, budget, depth + 1)?);
     }
-    Ok(())
+    Ok(names)
 }
 
 /// Whether a file has the name of an archive. Documents such as `.docx` have the same format.

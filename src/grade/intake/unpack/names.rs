@@ -3,6 +3,15 @@
 use encoding_rs::Encoding;
 use labrun_lab::locale::encoding::decode;
 
+/// Whether the names of the unpacked files are certain. For several archives, the greater value counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Names {
+    /// All were stored as Unicode.
+    Certain,
+    /// The code page of some is a guess.
+    Guessed,
+}
+
 /// The encoding of an archive's names that are not UTF-8. One short name says little, so all are taken together.
 pub fn guess_encoding<'a>(names: impl IntoIterator<Item = &'a [u8]>) -> &'static Encoding {
     let mut all = Vec::new();
