@@ -16,6 +16,7 @@ pub fn to_current_form(run: &mut Run) {
     }
     for fact in &mut run.facts {
         add_cases(fact);
+        mark_needless_start(fact);
     }
 }
 
@@ -59,14 +60,24 @@ fn add_cases(fact: &mut Fact) {
     }
 }
 
+/// Up to 0.5.0, only the output of a `start` said that it had found its nodes running.
+fn mark_needless_start(fact: &mut Fact) {
+    if matches!(fact.source, Source::Fault { .. })
+        && fact.output.ends_with("it was already running")
+        && let Value::Object(result) = &mut fact.value
+    {
+        result.insert("was_running".to_owned(), Value::Bool(true));
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
 
-    fn migrated(action: &str, value: Value) -> Value {
-        let mut fact = Fact {
+    fn fact_of(action: &str, value: Value) -> Fact {
+        Fact {
             id: String::new(),
             scope: String::new(),
             at_ms: 0,
@@ -77,7 +88,11 @@ mod tests {
             output: String::new(),
             value,
             transcript: None,
-        };
+        }
+    }
+
+    fn migrated(action: &str, value: Value) -> Value {
+        let mut fact = fact_of(action, value);
         add_cases(&mut fact);
         fact.value
     }
@@ -87,5 +102,15 @@ mod tests {
         assert_eq!(migrated(survival::ACTION, json!({"losses": [1]}))["cases"], json!([1]));
         assert_eq!(migrated(survival::ACTION, json!({"losses": [1], "cases": [2, 3]}))["cases"], json!([2, 3]));
         assert_eq!(migrated("clients", json!({"losses": [1]})), json!({"losses": [1]}));
+    }
+
+    #[test]
+    fn an_old_start_says_in_its_output_that_it_was_needless() {
+        for (output, was_running) in [("start a: it was already running", true), ("start a: took effect", false)] {
+            let source = Source::Fault { fault: "start".to_owned(), command: String::new() };
+            let mut fact = Fact { source, output: output.to_owned(), ..fact_of("", json!({})) };
+            mark_needless_start(&mut fact);
+            assert_eq!(fact.fault().unwrap().was_running, was_running);
+        }
     }
 }

@@ -48,7 +48,7 @@ pub fn fault(step: &StepResult, fact: &Fact, evidence: &Evidence) -> Option<Stri
     let done = match fault.as_str() {
         "stop" => localized!("остановил {nodes}", "stopped {nodes}"),
         "kill" => localized!("завершил все процессы на {nodes} сигналом SIGKILL", "killed {nodes} with SIGKILL"),
-        "start" if fact.output.ends_with("already running") => {
+        "start" if fact.fault().is_some_and(|result| result.was_running) => {
             localized!("застал {nodes} уже в работе", "found {nodes} already running")
         }
         "start" => localized!("запустил {nodes}", "started {nodes}"),

@@ -28,6 +28,8 @@ pub struct FaultResult {
     pub at: u64,
     /// The time until its effect was observed.
     pub took_ms: u64,
+    /// For `start`: all nodes were already running.
+    pub was_running: bool,
     /// For `stop`: a node that did not end on the signal, and was killed.
     pub killed: Option<String>,
     /// The command of its container.

@@ -132,11 +132,10 @@ impl Faults {
             Err(Failed::NotSeen(why) | Failed::NotDone(why)) => return Err(Trouble::Infra(text!("{words}: {why}"))),
         };
         let took_ms = (env.recorder.now_us() - fault.at_us) / 1000;
-        let mut observation = shown::observation(
-            &fault,
-            took_ms,
-            unmet.as_ref().map(Text::en).or(was_running.then_some("it was already running")),
-        );
+        let mut observation = match &unmet {
+            None if was_running => shown::already_running(&fault, took_ms),
+            unmet => shown::observation(&fault, took_ms, unmet.as_ref().map(Text::en)),
+        };
         if let Some(forced) = forced_stop::find(fault.spec(), took_ms, env.world).await {
             forced.add_to(&mut observation);
         }

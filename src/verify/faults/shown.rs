@@ -27,6 +27,16 @@ pub(super) fn observation(fault: &Injected, took_ms: u64, instead: Option<&str>)
     seen(fault.spec(), &fault.target, output, fault.at_us, took_ms)
 }
 
+/// A start that found all its nodes running.
+pub(super) fn already_running(fault: &Injected, took_ms: u64) -> Observation {
+    let mut observation = observation(fault, took_ms, Some("it was already running"));
+    if let TypedResult::Fault(result) = &mut observation.typed {
+        result.was_running = true;
+        observation.value = json!(result);
+    }
+    observation
+}
+
 /// A fault that was not injected. Reports must not show it as one.
 pub(super) fn left_out(spec: &FaultSpec, target: &Target, why: &Text, at_us: u64) -> Observation {
     let source = Source::Step { action: "fault".to_owned(), command: None };
@@ -54,6 +64,7 @@ fn seen(spec: &FaultSpec, target: &Target, output: String, at_us: u64, took_ms: 
         lease_holder: lease_holder.clone(),
         at: at_us / 1000,
         took_ms,
+        was_running: false,
         killed: None,
         killed_command: None,
     };
