@@ -128,8 +128,8 @@ pub enum AttachError {
     },
     /// A file of endpoints is not valid.
     #[error("{}: {why}", path.display())]
-    #[diagnostic(code(LR0866), help("{}", localized!("формат описан в `labrun schema endpoints` и в docs/operators/attach.md", 
-        "the format is described by `labrun schema endpoints` and docs/operators/attach.md")))]
+    #[diagnostic(code(LR0866), help("{}", localized!("формат описан в `labrun schema endpoints` и в docs/reference/endpoints.md", 
+        "the format is described by `labrun schema endpoints` and docs/reference/endpoints.md")))]
     BadEndpoints {
         /// The file.
         path: PathBuf,
@@ -138,8 +138,8 @@ pub enum AttachError {
     },
     /// An address, a login or a certificate that is not from a file of endpoints cannot be used.
     #[error("{why}")]
-    #[diagnostic(code(LR0866), help("{}", localized!("откуда берутся адреса, пароли и сертификаты, описано в docs/operators/attach.md",
-        "docs/operators/attach.md describes where addresses, passwords and certificates come from")))]
+    #[diagnostic(code(LR0866), help("{}", localized!("откуда берутся адреса, пароли и сертификаты, описано в docs/reference/endpoints.md",
+        "docs/reference/endpoints.md describes where addresses, passwords and certificates come from")))]
     BadAccess {
         /// What is wrong.
         why: Text,

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Examples that are no labs, by their page and their first key. Any other example must be valid.
-const OTHER_FORMATS: [(&str, &str); 13] = [
+const OTHER_FORMATS: [(&str, &str); 10] = [
     ("LR0705.md", "bootstrap"),
     ("LR0711.md", "ETCD_LISTEN_CLIENT_URLS"),
     ("authors.md", "port"),
@@ -21,9 +21,6 @@ const OTHER_FORMATS: [(&str, &str); 13] = [
     ("sites.md", "site"),
     ("stores.md", "zookeeper"),
     ("stores.md", "etcd3"),
-    ("attach.md", "patroni_file"),
-    ("attach.md", "tls"),
-    ("attach.md", "entries"),
 ];
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {

@@ -10,6 +10,7 @@ use crate::generated::assert_current;
 fn default_of(param: &Param) -> String {
     match &param.default {
         None => "required".to_owned(),
+        Some(Value::String(text)) if text == "{{ none }}" => "–".to_owned(),
         Some(Value::String(text)) if text.contains("topology.") => "from the topology".to_owned(),
         Some(Value::String(text)) if text.contains("earlier.") => "from an earlier check".to_owned(),
         Some(Value::String(text)) if text.contains("given") => "from the other parameters".to_owned(),
