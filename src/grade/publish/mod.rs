@@ -1,5 +1,6 @@
 //! Makes the final marks from the stored results, and writes all tables and pages.
 
+mod comment;
 mod pages;
 mod tables;
 pub mod total;
@@ -13,7 +14,7 @@ use labrun_report::put;
 use crate::copies::same_answers;
 use crate::corrections::{Form, PointsFile, final_mark};
 use crate::mark::cause::Cause;
-use crate::mark::{ONLY_FILES, Outcome};
+use crate::mark::ONLY_FILES;
 use crate::results::Results;
 use crate::sheet::{Assignment, Entered, Sheet};
 use crate::{GradeError, review};
@@ -125,7 +126,7 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results, en
                 results.kept_in_sheet.push(other);
             } else {
                 results.replaced_in_sheet.extend(entered.other_mark(sheet, *row, points));
-                if let Err(why) = entered.fill(sheet, *row, points, &comment(outcome)) {
+                if let Err(why) = entered.fill(sheet, *row, points, &comment::first_mistake(outcome, locale::lang())) {
                     outcome.attention.push(why);
                 }
             }
@@ -149,18 +150,4 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results, en
             ));
         }
     }
-}
-
-/// The comment in the grade sheet: the first mistake.
-fn comment(outcome: &Outcome) -> String {
-    let lang = locale::lang();
-    let mistake = outcome.errors().next().map(|mistake| mistake.with_place().get(lang).to_owned());
-    let failed = || {
-        outcome
-            .checks
-            .iter()
-            .filter(|check| outcome.correction(&check.id).is_none())
-            .find_map(|check| Some(check.hint.as_ref()?.get(lang).to_owned()))
-    };
-    mistake.or_else(failed).unwrap_or_default()
 }

@@ -106,7 +106,7 @@ fn check(check: &CheckMark, outcome: &Outcome, lang: Lang, is_teacher: bool) -> 
         Some(_) if check.points.reached > Score::ZERO => {
             json!({"class": "inconclusive", "word": localized!("принято частично", "partly accepted")})
         }
-        Some(_) if check.verdict == Verdict::Pass => {
+        Some(_) if check.verdict != Verdict::Fail => {
             json!({"class": "fail", "word": localized!("не принято", "not accepted")})
         }
         _ => verdict(check.verdict, lang),
