@@ -21,6 +21,9 @@ use crate::intake::env_template;
 use crate::run::evidence::Sources;
 use crate::run::{Ran, Silent, Subject, check};
 
+/// After so many failed starts and no successful one, the lab itself is taken to be broken.
+const MOST_FAILED_STARTS: usize = 3;
+
 /// A server that has started.
 #[derive(Debug)]
 struct Server {
@@ -41,6 +44,9 @@ struct Pool {
     idle: Vec<Server>,
     /// The number of each server that has containers, with the attempt that has it now.
     users: BTreeMap<usize, Option<String>>,
+    has_ever_started: bool,
+    /// Why the starts for students have failed.
+    failures: Vec<Text>,
 }
 
 impl Servers {
@@ -70,6 +76,18 @@ impl Servers {
         let mut pool = self.pool();
         pool.users.insert(server.number, None);
         pool.idle.push(server);
+    }
+
+    fn note_start(&self, failure: Option<&Text>) {
+        let mut pool = self.pool();
+        pool.has_ever_started |= failure.is_none();
+        pool.failures.extend(failure.cloned());
+    }
+
+    /// Why no further server is started. All students then get the same reason, and so one group.
+    fn lasting_failure(&self) -> Option<Text> {
+        let pool = self.pool();
+        pool.failures.get(MOST_FAILED_STARTS - 1).filter(|_| !pool.has_ever_started).cloned()
     }
 }
 
@@ -110,6 +128,7 @@ impl Containers {
             let _ = self.remove_server_of("", output).await;
             return false;
         };
+        self.servers.note_start(None);
         let is_shared = server.class.is_some();
         self.servers.put_back(server);
         is_shared
@@ -119,14 +138,10 @@ impl Containers {
     pub(super) async fn run_on_class_server(&self, subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {
         let server = match self.servers.take_idle(subject.name) {
             Some(server) => server,
-            None => {
-                let number = self.servers.take_number(subject.name);
-                let logs = Some(subject.logs);
-                match Box::pin(self.start_server(number, course, subject.output, logs, subject.limit, cancel)).await {
-                    Ok(server) => server,
-                    Err(ran) => return ran,
-                }
-            }
+            None => match self.start_for_student(subject, course, cancel).await {
+                Ok(server) => server,
+                Err(ran) => return ran,
+            },
         };
         let student_copy = match open_copy(server.class.as_ref()).await {
             Ok(copy) => copy,
@@ -152,6 +167,22 @@ impl Containers {
             self.servers.put_back(server);
         }
         ran
+    }
+
+    async fn start_for_student(&self, subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Result<Server, Ran> {
+        if let Some(why) = self.servers.lasting_failure() {
+            return Err(Ran::Failed(why));
+        }
+
+        let number = self.servers.take_number(subject.name);
+        let logs = Some(subject.logs);
+        let started = Box::pin(self.start_server(number, course, subject.output, logs, subject.limit, cancel)).await;
+        match &started {
+            Ok(_) => self.servers.note_start(None),
+            Err(Ran::Failed(why)) => self.servers.note_start(Some(why)),
+            Err(_) => {}
+        }
+        started
     }
 
     /// If it does not start, its logs are stored in the folder `logs`.
@@ -264,5 +295,24 @@ fn copy_project(course: &Course, to: &Path) -> Result<(), Text> {
         Ok(read) => read.write_resolved(to).map_err(Text::of),
         // The start reports that.
         Err(_) => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lab_that_has_never_started_is_given_up() {
+        let servers = Servers::default();
+        for why in ["first", "second", "third"] {
+            assert_eq!(servers.lasting_failure(), None);
+            servers.note_start(Some(&Text::from(why)));
+        }
+        servers.note_start(Some(&Text::from("of a start at the same time")));
+        assert_eq!(servers.lasting_failure(), Some(Text::from("third")));
+
+        servers.note_start(None);
+        assert_eq!(servers.lasting_failure(), None);
     }
 }
