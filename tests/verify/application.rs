@@ -71,6 +71,21 @@ fn a_commit_is_interrupted_in_an_asynchronous_cluster_which_then_stays_asynchron
     assert!(config.contains("synchronous_mode: false"), "{config}");
 }
 
+#[test]
+#[ignore = "slow"]
+fn an_application_is_not_tested_on_an_earlier_schema() {
+    let sandbox = starting_lab("faults: [switchover]");
+    sandbox.labrun(&["deploy", "./x"]).ends(0);
+    sandbox.labrun(&["restart", "schema"]).ends(0);
+
+    edit(&sandbox.dir().join("x/files/schema.sql"), " PRIMARY KEY", "");
+    let refused = sandbox.labrun(&["deploy", "./x"]);
+    assert!(refused.code != 0 && refused.all().contains("run labrun destroy"), "{}", refused.all());
+
+    sandbox.labrun(&["destroy"]).ends(0);
+    sandbox.labrun(&["deploy", "./x"]).ends(0);
+}
+
 /// Go's standard pool is of this kind. Under parallel requests, newer connections replace the one to the standby.
 #[test]
 #[ignore = "slow"]
