@@ -56,6 +56,10 @@ fn outage_row(survival: &Survival) -> Option<Row> {
     let case = limited_cases(survival).max_by_key(|case| (case.outcome, case.outage_ms))?;
     let outage = match (case.outcome, case.outage_ms, survival.targets.max_outage_ms) {
         (Outcome::Survived, Some(ms), Some(limit_ms)) => time_beside_limit(ms, limit_ms),
+        // labrun stops watching once nothing can change, so the time alone can look like one within the target.
+        (Outcome::Fatal, Some(_), _) => {
+            text!("{}, запись не возобновилась", "{}, writes did not resume", write_cells(case)[1])
+        }
         _ => write_cells(case)[1].clone(),
     };
     let is_missed = case.outcome == Outcome::Fatal || survival.targets.missed_outage(case.outage_ms).is_some();
@@ -67,6 +71,11 @@ fn session_row(survival: &Survival) -> Option<Row> {
     let case = limited_cases(survival).max_by_key(|case| case.session_outage_ms())?;
     let session = case.session.as_ref()?;
     let is_missed = !session.resumed || survival.targets.missed_outage(Some(session.outage_ms)).is_some();
+    // A loss that stops all writes has no time for a session, and the worst of the others would seem to meet the target.
+    if !is_missed && limited_cases(survival).any(|case| case.outcome == Outcome::Fatal) {
+        return None;
+    }
+
     let measure = match survival.client_timeout_ms {
         Some(_) => text!("Самый долгий перерыв в открытом сеансе", "Worst outage of an open session"),
         None => {

@@ -136,6 +136,13 @@ fn the_outage_of_an_open_session_counts() {
 }
 
 #[test]
+fn a_loss_that_stops_writes_meets_no_target_of_time() {
+    let cases = [with_session(26_000, true), case("p2", Outcome::Fatal, 20_000, 0)];
+    let targets = table_of_targets(&result(&cases, "")).plain_text(Lang::En);
+    assert!(targets.contains("> 20.0 s, writes did not resume") && !targets.contains("open session"), "{targets}");
+}
+
+#[test]
 fn the_verdict_says_what_it_needs_from_clients() {
     let needs = |case: Case, addresses: &[&str], must_find_leader| {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
