@@ -128,8 +128,8 @@ pub(crate) fn wrong_connect_address(context: &Context, member: &Member, section:
     };
     let (right, variable) = (format!("{}:{listen_port}", service.name), member::variable(&path)?);
     let help = text!(
-        "задайте этому узлу `connect_address: {right}` в его собственном файле или `{variable}={right}`",
-        "give this node `connect_address: {right}` in a file of its own, or `{variable}={right}`"
+        "напишите `connect_address: {right}`; если файл общий для нескольких узлов, задайте этому узлу `{variable}={right}`",
+        "write `connect_address: {right}`; if nodes share the file, give this one `{variable}={right}`"
     );
     // The proxy leads to this node at least while it is the leader.
     let is_proxy = other.is_some_and(|other| other.kind == Kind::Haproxy);
