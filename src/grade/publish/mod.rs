@@ -13,8 +13,8 @@ use labrun_report::put;
 
 use crate::copies::same_answers;
 use crate::corrections::{Form, PointsFile, final_mark};
-use crate::mark::cause::Cause;
 use crate::mark::ONLY_FILES;
+use crate::mark::cause::Cause;
 use crate::results::Results;
 use crate::sheet::{Assignment, Entered, Sheet};
 use crate::{GradeError, review};
