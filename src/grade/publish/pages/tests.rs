@@ -5,7 +5,7 @@ use labrun_record::Verdict;
 use super::*;
 use crate::intake::Delivery;
 use crate::intake::identity::Identity;
-use crate::mark::{Basis, CheckMark, Mistake, Outcome, Points};
+use crate::mark::{Basis, CheckMark, Correction, Mistake, Outcome, Points};
 use labrun_lab::text;
 
 fn outcome() -> Outcome {
@@ -67,6 +67,19 @@ fn students_see_their_mistakes_but_nothing_of_hidden_checks() {
         assert!(teacher.contains("42") && !feedback.contains("42"), "{feedback}");
         assert!(!feedback.contains("<b>Анна"), "{feedback}");
     }
+}
+
+#[test]
+fn an_open_check_that_got_no_points_is_not_accepted() {
+    let mut outcome = outcome();
+    outcome.checks[0].verdict = Verdict::Inconclusive;
+    outcome.corrections.push(Correction { item: "secret".to_owned(), points: 0.into(), comment: String::new() });
+    let dir = tempfile::tempdir().unwrap();
+    let results = Results { outcomes: vec![outcome], ..Results::default() };
+
+    write(dir.path(), &results, &Form::default(), Lang::En).unwrap();
+
+    assert!(std::fs::read_to_string(dir.path().join("anna/feedback.html")).unwrap().contains(">not accepted<"));
 }
 
 #[test]
