@@ -47,6 +47,7 @@ fn half_a_transaction_breaks_a_rule_and_is_a_failed_test_for_ci() {
 
     let junit = sandbox.labrun(&["report", "--format", "junit"]).out;
     assert_has(&junit, &["mid-transaction: half a transaction", "repeat the whole transaction", "error in order"]);
+    sandbox.labrun(&["report"]);
     let report = fs::read_to_string(sandbox.output.join("x/runs/latest/report.en.md")).unwrap();
     assert!(report.contains("error in order") && !report.to_lowercase().contains("points"), "{report}");
 }
