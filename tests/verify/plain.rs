@@ -15,9 +15,9 @@ fn roles<'r>(run: &'r Run, node: &str) -> Vec<&'r str> {
 
 fn assert_no_agent_is_claimed(run: &Run) {
     let report = crate::whole_report::whole(&render(run, Lang::En, &Templates::builtin()).unwrap());
-    for word in
-        ["leader key", "the lock", "lease", "election", "ZooKeeper", "DCS", "ttl", "loop_wait", "its agent", "8008"]
-    {
+    let words = ["leader key", "the lock", "lease", "election", "ZooKeeper", "DCS", "ttl", "loop_wait", "its agent"];
+    // The port's number alone can also be a time.
+    for word in words.into_iter().chain([":8008", "port 8008"]) {
         let line = report.lines().find(|line| line.contains(word) && !line.contains("SHA-256"));
         assert_eq!(line, None, "{word}");
     }
