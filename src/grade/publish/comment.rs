@@ -11,15 +11,16 @@ pub fn first_mistake(outcome: &Outcome, lang: Lang) -> String {
     if let Some(error) = outcome.errors().next() {
         return error.with_place().get(lang).to_owned();
     }
-    outcome.checks.iter().find_map(|check| of_check(check, outcome, lang)).unwrap_or_default()
+    outcome.checks.iter().find_map(|check| reason_for_lost_points(check, outcome, lang)).unwrap_or_default()
 }
 
-fn of_check(check: &CheckMark, outcome: &Outcome, lang: Lang) -> Option<String> {
+fn reason_for_lost_points(check: &CheckMark, outcome: &Outcome, lang: Lang) -> Option<String> {
+    let is_visible = !check.hidden && check.work.as_ref().is_some_and(|work| work.is_visible);
     let reason = match outcome.correction(&check.id) {
         Some(_) if check.points.lost() == Score::ZERO => None,
         Some(decision) if !decision.comment.is_empty() => return Some(decision.comment.clone()),
         // The hint of an open difference says that the instructor has yet to decide.
-        Some(_) if check.has_open_difference() && !check.hidden => open::differences_of(check),
+        Some(_) if check.has_open_difference() && is_visible => open::differences_of(check),
         None if check.has_open_difference() => None,
         _ => check.hint.clone(),
     };
@@ -35,7 +36,7 @@ mod tests {
     use super::*;
     use crate::intake::Delivery;
     use crate::intake::identity::Identity;
-    use crate::mark::cause::{Cause, CauseKind};
+    use crate::mark::cause::{Cause, CauseKind, ShownWork};
     use crate::mark::{Basis, Correction, Points};
 
     fn comment(difference: Option<Difference>, decision: Option<(u32, &str)>) -> String {
@@ -53,7 +54,7 @@ mod tests {
             hidden: false,
             cause: Some(Cause { kind: CauseKind::Wrong, title, detail: None, difference }),
             further_causes: Vec::new(),
-            work: None,
+            work: Some(ShownWork { is_visible: true, ..ShownWork::default() }),
             untried: None,
         });
         if let Some((points, comment)) = decision {

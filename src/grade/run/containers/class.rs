@@ -87,7 +87,10 @@ impl Servers {
     /// Why no further server is started. All students then get the same reason, and so one group.
     fn lasting_failure(&self) -> Option<Text> {
         let pool = self.pool();
-        pool.failures.get(MOST_FAILED_STARTS - 1).filter(|_| !pool.has_ever_started).cloned()
+        if pool.has_ever_started {
+            return None;
+        }
+        pool.failures.get(MOST_FAILED_STARTS - 1).cloned()
     }
 }
 
