@@ -129,6 +129,11 @@ impl Cluster {
     pub fn optime(&self) -> Lsn {
         self.status.as_ref().map_or(Lsn(0), |status| status.value.optime)
     }
+
+    /// Whether a leader has published a position. The status key can exist without one.
+    pub fn has_optime(&self) -> bool {
+        self.optime() > Lsn(0)
+    }
 }
 
 impl Failover {

@@ -23,7 +23,8 @@ pub fn add(view: &View, now: Moment, decision: &mut Decision) {
         return;
     }
     if !decision.actions.iter().any(|action| matches!(action, Action::Write(Write::Status { .. }))) {
-        decision.actions.extend(status(view, cluster, now).map(Action::Write));
+        let write = status(view, cluster, now).or_else(|| status_without_position(view, cluster));
+        decision.actions.extend(write.map(Action::Write));
     }
     let mut data = self_report::member(view);
     // Jobs that may take hours are published when they begin, not in the next loop.
@@ -82,10 +83,20 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         names.sort();
         (names, status.retain_slots.clone())
     };
-    let needed = old
-        .is_none_or(|old| old.shut_down || old.current_site != status.current_site || names(old) != names(&status))
-        || (old != Some(&status) && is_due(view, view.facts.status_written, now));
+    let has_news =
+        |old: &Status| old.shut_down || old.current_site != status.current_site || names(old) != names(&status);
+    let is_urgent = !cluster.has_optime() || old.is_some_and(has_news);
+    let needed = old != Some(&status) && (is_urgent || is_due(view, view.facts.status_written, now));
     needed.then_some(Write::Status { status, version })
+}
+
+/// While the status key is missing, all nodes take the end of a lease for a restore of the store, and wait for `ttl`. A standby
+/// that holds the lease may have to release it, so it creates the key. Its own position would hide how much a node may lack.
+fn status_without_position(view: &View, cluster: &Cluster) -> Option<Write> {
+    let awaits_promotion = view.leads() && view.pg.server.as_ref().is_some_and(|server| server.in_recovery);
+    // What the store has lost is written back instead.
+    let is_missing = cluster.status.is_none() && cluster.config.is_some() && view.facts.loss.status.is_none();
+    (awaits_promotion && is_missing).then(|| Write::Status { status: Status::default(), version: None })
 }
 
 /// While all standbys are known to be beyond the padding, the key is exactly like Patroni's.
@@ -198,6 +209,14 @@ mod tests {
         };
         let golden = r#"{"optime":50331840,"slots":{"pg2":50331840,"pg1":50331840},"retain_slots":["pg1","pg2"]}"#;
         assert_eq!(status.to_json(), golden);
+    }
+
+    #[test]
+    fn the_first_position_is_published_at_once() {
+        let mut view = primary();
+        (view.settings.use_slots, view.facts.status_written) = (false, NOW);
+        set_optime(&mut view, 0);
+        assert!(status(&view, view.dcs.cluster.as_ref().unwrap(), NOW).is_some());
     }
 
     #[test]

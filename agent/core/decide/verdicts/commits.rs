@@ -70,7 +70,7 @@ fn gaps(view: &View, cluster: &Cluster, server: &Server) -> Vec<Gap> {
     }
 
     let wal_source = view.facts.archive.wal_source;
-    if cluster.status.is_none() && wal_source == WalSource::Unknown {
+    if !cluster.has_optime() && wal_source == WalSource::Unknown {
         gaps.push(Gap::UnknownLag);
     }
     // The position in the key is up to `loop_wait` old, so only the leader's last record shows that a backup has caught up.
@@ -112,8 +112,8 @@ fn proof(view: &View, cluster: &Cluster, server: &Server) -> Option<Proof> {
     if has_shutdown_checkpoint(cluster, server) {
         return Some(Proof::ShutdownCheckpoint);
     }
-    // Without the status key, nothing shows that the cluster has not gone on after this data was copied.
-    if view.facts.archive.wal_source == WalSource::ThisNode && cluster.status.is_some() {
+    // Without a position in the store, nothing shows that the cluster has not gone on after this data was copied.
+    if view.facts.archive.wal_source == WalSource::ThisNode && cluster.has_optime() {
         return Some(Proof::LastLeader);
     }
     None

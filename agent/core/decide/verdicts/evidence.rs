@@ -171,6 +171,6 @@ fn ends_a_record(position: Lsn) -> bool {
 /// Whether this standby has followed a leader that the keys do not know, as after a restore of the store.
 pub fn is_ahead_of_the_keys(view: &View, cluster: &Cluster) -> bool {
     let DataVerdict::Open(found) = &view.facts.data else { return false };
-    let has_keys = cluster.status.is_some() && view.settings.standby_cluster.is_none();
+    let has_keys = cluster.has_optime() && view.settings.standby_cluster.is_none();
     has_keys && !found.was_primary && has_unknown_timeline(cluster, found)
 }

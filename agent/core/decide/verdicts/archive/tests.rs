@@ -155,3 +155,16 @@ fn a_start_does_without_the_archive_unless_the_data_is_a_backup() {
         assert_eq!(may_start_without_archive(&view), expected, "{source:?}");
     }
 }
+
+#[test]
+fn a_status_key_without_a_position_does_not_tell_the_lag() {
+    for source in [WalSource::Unknown, WalSource::ThisNode] {
+        let mut view = asynchronous(source);
+        set_optime(&mut view, 0);
+        let with_an_empty_key = need_for_promotion(&view);
+        keys(&mut view).status = None;
+
+        assert_eq!(with_an_empty_key, need_for_promotion(&view), "{source:?}");
+        assert_ne!(with_an_empty_key, Unneeded);
+    }
+}

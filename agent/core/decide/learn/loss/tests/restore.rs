@@ -272,3 +272,19 @@ fn a_backup_without_a_leader_key_does_not_end_the_lease_while_the_status_key_is_
         assert!(decide(&view, NOW).status.contains("until the former leader's lease has ended"));
     }
 }
+
+#[test]
+fn a_standby_that_wins_without_the_status_key_creates_it_so_that_its_release_is_no_restore() {
+    let mut winner = replica();
+    winner.dcs.cluster.as_mut().unwrap().status = None;
+    lead_by(&mut winner, "pg1");
+    let created = Write::Status { status: crate::cluster::Status::default(), version: None };
+    assert!(decide(&winner, NOW).actions.contains(&created.into()));
+
+    let mut other = replica();
+    other.dcs.cluster.as_mut().unwrap().status = None;
+    assert!(!decide(&other, NOW).actions.iter().any(|action| matches!(action, Action::Write(Write::Status { .. }))));
+    read(&mut other, EARLIER, |keys| keys.status = Some(Versioned { value: Default::default(), version: 0 }));
+    read(&mut other, NOW, |keys| keys.leader = None);
+    assert!(other.facts.loss.old_lease.is_none());
+}
