@@ -90,16 +90,14 @@ fn candidate(
             return Err(Error::Refused(format!("No candidates found to {action} to: the site {site} has no replica")));
         }
     }
-    let mut able = Vec::from_iter(replicas.iter().filter(|it| it.data.may_lead()).map(|it| format!("'{}'", it.name)));
-    able.sort();
-    if able.is_empty() {
+    if !replicas.iter().any(|it| it.data.may_lead()) {
         let why = if replicas.is_empty() { "there is no replica" } else { "all replicas are tagged as nofailover" };
         return Err(Error::Refused(format!("No candidates found to {action} to: {why}")));
     }
     let name = match &options.candidate {
         Some(name) => name.clone(),
         None if options.force => String::new(),
-        None => ask(&format!("Candidate [{}]", able.join(", ")), Some(""))?,
+        None => ask(&offer(cluster, &replicas, action == "switchover"), Some(""))?,
     };
     if name.is_empty() {
         Ok(None)
@@ -112,6 +110,14 @@ fn candidate(
     } else {
         Ok(Some(name))
     }
+}
+
+/// The question for a candidate. It names none that the mode excludes.
+fn offer(cluster: &Cluster, replicas: &[&Member], is_switchover: bool) -> String {
+    let is_able = |it: &Member| it.data.may_lead() && (!is_switchover || obstacles::is_allowed_by_mode(cluster, it));
+    let mut names = Vec::from_iter(replicas.iter().filter(|it| is_able(it)).map(|it| format!("'{}'", it.name)));
+    names.sort();
+    format!("Candidate [{}]", names.join(", "))
 }
 
 async fn perform(remote: &Remote, cluster: &Cluster, request: Failover) -> Result<(), Error> {
@@ -193,4 +199,27 @@ async fn explained(remote: &Remote, request: &Failover) -> Error {
         return Error::refused("the keys show no obstacle; the leader's log has the reason");
     }
     Error::Refused(reasons.join(". "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::{DynamicConfig, MemberData, Sync, Versioned};
+
+    #[test]
+    fn a_switchover_offers_only_synchronous_standbys() {
+        let member = |name: &str| Member { name: name.into(), session: 0, data: MemberData::default() };
+        let (pg2, pg3) = (member("pg2"), member("pg3"));
+        let offered = |mode: &str, is_switchover| {
+            let config = DynamicConfig::parse(json!({"synchronous_mode": mode}).to_string().as_bytes());
+            let config = config.map(|value| Versioned { value, version: 0 });
+            let sync = Some(Versioned { value: Sync::new("pg1", ["pg3".into()]), version: 0 });
+            offer(&Cluster { config, sync, ..Cluster::default() }, &[&pg3, &pg2], is_switchover)
+        };
+
+        assert_eq!(offered("on", true), "Candidate ['pg3']");
+        for (mode, is_switchover) in [("on", false), ("off", true), ("quorum", true)] {
+            assert_eq!(offered(mode, is_switchover), "Candidate ['pg2', 'pg3']", "{mode}");
+        }
+    }
 }

@@ -21,7 +21,7 @@ pub fn of(cluster: &Cluster, member: &Member, is_switchover: bool) -> Vec<String
     if !is_switchover {
         return found;
     }
-    if is_synchronous(cluster) && !cluster.is_quorum_mode() && !cluster.sync().has_standby(&member.name) {
+    if !is_allowed_by_mode(cluster, member) {
         found.push("synchronous_mode allows only a synchronous standby".to_owned());
     }
     let limit = setting(cluster, "maximum_lag_on_failover").and_then(config::bytes).unwrap_or(MAXIMUM_LAG);
@@ -38,7 +38,12 @@ pub fn of(cluster: &Cluster, member: &Member, is_switchover: bool) -> Vec<String
     found
 }
 
-/// The same from the member's own status.
+/// Whether `synchronous_mode` allows a switchover to the member.
+pub fn is_allowed_by_mode(cluster: &Cluster, member: &Member) -> bool {
+    !is_synchronous(cluster) || cluster.is_quorum_mode() || cluster.sync().has_standby(&member.name)
+}
+
+/// The same as [`of`], from the member's own status.
 pub fn of_status(status: &Value) -> Option<String> {
     (status["watchdog_failed"] == true).then(|| "its watchdog is required, but does not work".to_owned())
 }
