@@ -92,7 +92,7 @@ impl Design {
             (1, _) => text!("остался 1 из {all} серверов {name}", "1 of {all} {name} servers is left"),
             _ => text!("осталось {left} из {all} серверов {name}", "{left} of {all} {name} servers are left"),
         };
-        let remedy = self.more_servers(lost.kind);
+        let remedy = self.remedy_for_store(lost.kind);
         Some(Flaw { missing: Missing::StoreMajority, reason, remedy })
     }
 

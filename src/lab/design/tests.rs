@@ -199,9 +199,14 @@ fn a_target_that_the_settings_cannot_meet_gets_a_warning() {
 }
 
 #[test]
-fn the_remedy_for_a_store_only_adds_servers() {
+fn the_remedy_for_a_store_adds_servers_or_moves_one() {
     let remedy = |nodes| survival_warnings(Code::FatalLoss, nodes, json!({}), json!({})).pop().unwrap();
     assert!(remedy("e1@a@x e2@b@x e3@c@y e4@d@y p1@a p2@c").contains("add one etcd server in a new zone"));
     assert!(remedy("e1@a p1@a p2@b p3@c").contains("add 2 etcd servers: one on host b, one on host c"));
     assert!(remedy("e1@a e2@a e3@b p1@a p2@b").contains("one on host b, one on a new host"));
+
+    assert!(remedy("e1@a e2@b e3@a p1@a p2@b p3@c").contains("move e3 to host c, or add 2 etcd servers"));
+    for needs_more in ["e1@a p1@a p2@b p3@c", "e1@a e2@a e3@a p1@a p2@b p3@c", "e1@a e2@a e3@b p1@a p2@b"] {
+        assert!(!remedy(needs_more).contains("move e"), "{needs_more}");
+    }
 }
