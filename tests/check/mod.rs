@@ -137,6 +137,9 @@ fn interrupted() {
         if words == "Replication" {
             assert!(desktop.labrun(&["check"]).ends(5).err.contains("LR0913"));
             assert_ne!(desktop.started(), Vec::<String>::new());
+            // These copies would stay after a kill.
+            let linted = desktop.labrun(&["lint"]).ends(0).all();
+            assert!(!linted.contains("output/"), "{linted}");
         }
         kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).unwrap();
         assert_eq!(child.wait().unwrap().code(), Some(130), "{words}");

@@ -22,6 +22,9 @@ pub use ignored::GitRules;
 use search::Found;
 pub use spelling::Respelled;
 
+/// A folder with this file has labrun's copies of the project. They stay if labrun is killed, and are no part of the project.
+pub const COPIES_MARK: &str = ".labrun-copies";
+
 /// The files of a project's folder.
 #[derive(Debug, Clone, Default)]
 pub struct Read {
@@ -310,6 +313,10 @@ mod tests {
         for name in ["docker-compose.yml", "Dockerfile", "conf/haproxy.cfg", "notes.txt", "patroni.conf", ".git/x.yml"]
         {
             fs::write(dir.path().join(name), "x").unwrap();
+        }
+        fs::create_dir_all(dir.path().join("output/check")).unwrap();
+        for name in [COPIES_MARK, "docker-compose.yml"] {
+            fs::write(dir.path().join("output/check").join(name), "x").unwrap();
         }
         fs::write(dir.path().join("huge.yml"), "я".repeat(1 << 20)).unwrap();
         fs::write(dir.path().join("binary.yml"), [0xff, 0xfe]).unwrap();

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use super::contents::{self, Contents};
 use super::relevance::Relevance;
-use super::{Reader, Unread, is_configuration, is_script, name, text};
+use super::{COPIES_MARK, Reader, Unread, is_configuration, is_script, name, text};
 use crate::folder::{Folder, home};
 use crate::lab::diagnostic::File;
 
@@ -101,7 +101,8 @@ impl Search<'_> {
                 self.unrecognised.push(path.clone());
             }
             let is_hidden = file_name.starts_with('.') && file_name != ".env" && !(is_named && is_folder);
-            if !leads_home && (is_hidden || file_name == "node_modules") {
+            let has_copies = is_folder && path.join(COPIES_MARK).exists();
+            if !leads_home && (is_hidden || has_copies || file_name == "node_modules") {
                 continue;
             }
             if is_folder {

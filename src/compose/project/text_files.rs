@@ -8,8 +8,8 @@ const LARGEST_FILE: u64 = 1 << 20;
 const MOST_ENTRIES: usize = 20_000;
 /// Folders with other people's code, or with the history.
 const FOREIGN: [&str; 5] = [".git", "__MACOSX", "node_modules", "site-packages", "vendor"];
-/// The files by which a folder with a server's data or with a report is recognised.
-const GENERATED: [&str; 2] = ["PG_VERSION", ".labrun-report"];
+/// The files by which a folder with a server's data, a report or copies is recognised.
+const GENERATED: [&str; 3] = ["PG_VERSION", ".labrun-report", crate::files::COPIES_MARK];
 
 /// The folder of a project.
 #[derive(Debug, Clone, Copy)]

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use labrun_compose::files::COPIES_MARK;
 use labrun_deploy::Lock;
 use labrun_lab::text;
 use labrun_lint::Expected;
@@ -61,6 +62,8 @@ impl OwnProject {
         let _ = fs::set_permissions(folder.path(), Permissions::from_mode(0o700));
         let locks = Some((of_project, Lock::take(folder.path(), "labrun check")?));
         let mut own = OwnProject { prepared: None, dir, folder, locks };
+        let mark = own.folder.path().join(COPIES_MARK);
+        fs::write(&mark, "").map_err(FileError::of::<GradeError>(FileAct::Create, &mark))?;
         let copied = own.work().join("project");
         let _ = fs::remove_dir_all(own.work());
         let own_folder = if output == own.dir { own.folder.path() } else { &output };
@@ -148,6 +151,7 @@ impl Drop for OwnProject {
     fn drop(&mut self) {
         let _ = (fs::remove_dir_all(self.work()), self.folder.clear_files());
         let _ = fs::remove_file(self.runs().join(crate::run::containers::COMPOSE_FILE));
+        let _ = fs::remove_file(self.folder.path().join(COPIES_MARK));
         if let Some((_, lock)) = self.locks.take() {
             let _ = lock.remove();
         }
