@@ -9,10 +9,23 @@ fn flaw(reason: Text, remedy: Text) -> Flaw {
     Flaw { missing: Missing::Route, reason, remedy }
 }
 
+/// The routes for writes after a loss. They are the same under every leader, and costly to find in a large design.
+pub(super) struct Remains<'r> {
+    /// Where clients connect, with the routes that are lost.
+    entries: Vec<&'r Route>,
+    /// The routes that their sessions can still pass.
+    left: Vec<&'r Route>,
+}
+
 impl Routes {
-    /// Why clients cannot reach this leader without the lost nodes or, if there is no leader, why they could reach none.
-    pub(super) fn broken_by(&self, lost: &Group, leader: Option<&str>) -> Option<Flaw> {
+    pub(super) fn without(&self, lost: &Group) -> Remains<'_> {
         let entries = self.for_writes();
+        Remains { left: self.reached_from(&entries, &lost.nodes), entries }
+    }
+
+    /// Why clients cannot reach this leader without the lost nodes or, if there is no leader, why they could reach none.
+    pub(super) fn broken_by(&self, lost: &Group, remains: &Remains, leader: Option<&str>) -> Option<Flaw> {
+        let Remains { entries, left } = remains;
         let first = entries.first()?;
         if entries.iter().all(|route| lost.has(route.node())) {
             let names = Vec::from_iter(entries.iter().map(|route| route.node())).join(", ");
@@ -23,7 +36,6 @@ impl Routes {
         }
 
         let leader = leader?;
-        let left = self.reached_from(&entries, &lost.nodes);
         if left.iter().any(|route| route.connects_to(leader)) {
             return None;
         }
@@ -43,7 +55,7 @@ impl Routes {
             ));
         }
 
-        for route in &left {
+        for route in left {
             let mut lost_next = self.behind(route).filter(|next| lost.has(next.node()));
             if let Some(next) = lost_next.find(|next| self.leads_to(next, leader, &[])) {
                 return Some(self.broken_step(route, next, lost, leader));

@@ -1,6 +1,7 @@
 //! What a host or a zone takes with it of all that writes need. This is a prediction: it gives warnings, and explains a loss
 //! that was seen to be fatal, but it never decides a verdict.
 
+use super::broken_routes::Remains;
 use super::rules::{commits, store};
 use super::{Design, Member, Roles};
 use crate::places::{Group, GroupKind};
@@ -46,11 +47,12 @@ impl Design {
     /// Why writes cannot go on without these nodes, under any leader. It has the first flaw of each kind.
     pub fn predicted_flaws(&self, lost: &Group) -> Vec<Flaw> {
         let mut all: Vec<Flaw> = Vec::new();
+        let remains = self.routes.without(lost);
         for leader in self.possible_leaders() {
             let roles = self.roles_with_standbys_in(lost, &leader.node);
             // Each possible successor has its own turn in this loop.
             let leader_after = if lost.has(&leader.node) { None } else { Some(leader.node.as_str()) };
-            for flaw in self.flaws(lost, &roles, leader_after) {
+            for flaw in self.flaws_with(lost, &remains, &roles, leader_after) {
                 if all.iter().all(|known| known.missing != flaw.missing) {
                     all.push(flaw);
                 }
@@ -61,11 +63,15 @@ impl Design {
 
     /// Why writes cannot go on without these nodes. `leader_after` leads after the loss, if that is known.
     pub fn flaws(&self, lost: &Group, before: &Roles, leader_after: Option<&str>) -> Vec<Flaw> {
+        self.flaws_with(lost, &self.routes.without(lost), before, leader_after)
+    }
+
+    fn flaws_with(&self, lost: &Group, remains: &Remains, before: &Roles, leader_after: Option<&str>) -> Vec<Flaw> {
         let all = [
             self.lost_majority(lost).or_else(|| self.lost_known_servers(lost, before)),
             self.lost_candidates(lost, before),
             leader_after.and_then(|leader| self.lost_confirmations(lost, leader)),
-            self.routes.broken_by(lost, leader_after),
+            self.routes.broken_by(lost, remains, leader_after),
         ];
         all.into_iter().flatten().collect()
     }
