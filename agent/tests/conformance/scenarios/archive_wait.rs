@@ -45,7 +45,7 @@ async fn choose(stage: &Stage, cluster: &Cluster, index: usize) {
 async fn operator_ends_the_wait(stage: &Stage, defect: &str) {
     let cluster = fail_over_with_a_defect(stage, defect).await;
     cluster[1].logs("the promotion waits for", 1).await;
-    is_listed_as_waiting(stage, &cluster, 1, "Leader").await;
+    is_listed_as_waiting(stage, &cluster, 1, "Promoted").await;
     choose(stage, &cluster, 1).await;
 }
 

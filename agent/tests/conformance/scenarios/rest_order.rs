@@ -23,6 +23,12 @@ async fn read(node: &Node, path: &str) -> Value {
     node.get(path).await.unwrap().json()
 }
 
+/// As in Patroni, a change of the leader is confirmed once the candidate has the lease. Its promotion may not have ended.
+async fn is_shown_with_the_lease(asked: &Node, member: usize) {
+    let role = read(asked, "/cluster").await["members"][member]["role"].take();
+    assert!(role == "leader" || role == "promoted", "{role}");
+}
+
 pub async fn changes_of_one_client(stage: &Stage) {
     let (cluster, _servers) = two_members(stage).await;
     for round in 0..20 {
@@ -68,10 +74,10 @@ pub async fn changes_of_one_client(stage: &Stage) {
 
     cluster.ready().await;
     send(two, "POST", "/switchover", json!({"leader": "pg1"}), 200).await;
-    assert_eq!(read(one, "/cluster").await["members"][1]["role"], "leader");
+    is_shown_with_the_lease(one, 1).await;
     cluster.ready().await;
     send(one, "POST", "/failover", json!({"candidate": "pg1"}), 200).await;
-    assert_eq!(read(two, "/cluster").await["members"][0]["role"], "leader");
+    is_shown_with_the_lease(two, 0).await;
     cluster.ready().await;
     send(two, "POST", "/reinitialize", json!({}), 200).await;
     assert_ne!(read(one, "/cluster").await["members"][1]["state"], "streaming");
