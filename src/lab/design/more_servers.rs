@@ -24,13 +24,20 @@ impl Design {
 
     /// `None` unless one server in another place of the design is enough.
     fn one_move(&self, kind: GroupKind) -> Option<Text> {
-        let (counts, allowed) = (self.counts(kind), self.store.len() - store::majority(self.store.len()));
-        let crowded = Vec::from_iter(counts.iter().filter(|(_, count)| *count > allowed));
-        let &[&(from, count)] = &crowded[..] else { return None };
-        let with_room = counts.iter().filter(|(group, count)| is_labelled(group) && *count < allowed);
-        let (to, _) = with_room.min_by_key(|(_, count)| *count).filter(|_| count == allowed + 1)?;
+        let counts = self.counts(kind);
+        // The loss of a place must leave a majority.
+        let allowed = self.store.len() - store::majority(self.store.len());
 
-        let (server, name) = (self.store.iter().rfind(|server| from.has(server))?, &to.name);
+        let mut crowded = counts.iter().filter(|(_, count)| *count > allowed);
+        let (from, count) = crowded.next()?;
+        if *count > allowed + 1 || crowded.next().is_some() {
+            return None;
+        }
+
+        let with_room = counts.iter().filter(|(group, count)| is_labelled(group) && *count < allowed);
+        let (to, _) = with_room.min_by_key(|(_, count)| *count)?;
+        let server = self.store.iter().rfind(|server| from.has(server))?;
+        let name = &to.name;
         Some(match kind {
             GroupKind::Host => text!("перенесите {server} на хост {name}", "move {server} to host {name}"),
             GroupKind::Zone => text!("перенесите {server} в зону {name}", "move {server} to zone {name}"),
