@@ -94,15 +94,20 @@ impl Capacity {
         if running.len() >= self.jobs || running.iter().any(|(load, _)| *load == Load::Alone) {
             return false;
         }
-        let usual = running.iter().filter(|(load, _)| *load == Load::Usual);
+        let ages = Vec::from_iter(running.iter().filter(|(load, _)| *load == Load::Usual).map(|(_, age)| *age));
+        let has_time_left = idle_cores.is_some_and(|idle| idle >= IDLE_CORES_NEEDED);
         match load {
             Load::Alone => running.is_empty(),
             Load::Background => true,
             Load::Heavy => running.iter().filter(|(load, _)| *load == Load::Heavy).count() < self.cores,
-            // A test that was thought to be short and is still running probably waits.
-            Load::Usual if is_short => usual.filter(|(_, age)| *age < SHORT).count() < self.cores,
+            // A test that was thought to be short and is still running may be waiting, so it gives up its core. If several
+            // do that, the machine may be overloaded instead, and each further test would make more of them late.
+            Load::Usual if is_short => {
+                let has_free_core = ages.iter().filter(|age| **age < SHORT).count() < self.cores;
+                has_free_core && (ages.len() < self.cores + self.cores.div_ceil(2) || has_time_left)
+            }
             // The first condition guarantees progress on a machine that is busy with other work.
-            Load::Usual => usual.count() < self.cores || idle_cores.is_some_and(|idle| idle >= IDLE_CORES_NEEDED),
+            Load::Usual => ages.len() < self.cores || has_time_left,
         }
     }
 }
@@ -127,7 +132,14 @@ mod tests {
     #[test]
     fn short_tests_use_one_core_each_and_do_not_wait_for_one_that_was_not_short() {
         assert!(!MACHINE.admits(Load::Usual, true, &[NEW, NEW], Some(2.0)));
-        assert!(MACHINE.admits(Load::Usual, true, &[OLD, OLD, NEW], None));
+        assert!(MACHINE.admits(Load::Usual, true, &[OLD, NEW], None));
+    }
+
+    #[test]
+    fn short_tests_do_not_pile_up_on_a_busy_machine() {
+        let admits = |idle| MACHINE.admits(Load::Usual, true, &[OLD, OLD, NEW], idle);
+        assert!(!admits(None) && !admits(Some(0.1)));
+        assert!(admits(Some(1.0)));
     }
 
     #[test]
