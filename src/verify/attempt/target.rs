@@ -186,6 +186,13 @@ async fn in_ensemble(roles: &[&str], world: &dyn World) -> Result<Target, Troubl
 /// The node with the role, according to both the DCS and the node, or why there is none.
 pub fn node_of_role(role: &str, view: &ClusterView) -> Result<String, Text> {
     let trouble = || view.troubles.first().map(|trouble| text!(" ({trouble})")).unwrap_or_default();
+    let unknown = || {
+        text!(
+            "неизвестно, у какого узла роль `{role}`: хранилище прочитать не удалось{}",
+            "it is unknown which node has the role `{role}`, because the store could not be read{}",
+            trouble()
+        )
+    };
     match role {
         "leader" if view.is_plain => view.leader.clone().ok_or_else(|| match view.primaries().join(", ") {
             none if none.is_empty() => {
@@ -201,6 +208,8 @@ pub fn node_of_role(role: &str, view: &ClusterView) -> Result<String, Text> {
             .first()
             .cloned()
             .ok_or_else(|| text!("нет ни одной синхронной реплики{}", "no standby is synchronous{}", trouble())),
+        "leader" if view.leader.is_none() && !view.dcs_seen => Err(unknown()),
+        "sync_standby" if view.sync_standbys.is_empty() && !view.dcs_seen => Err(unknown()),
         "leader" => {
             let leader = view
                 .leader
@@ -310,6 +319,7 @@ mod tests {
             leader: Some("a".into()),
             sync_standbys: vec!["b".into()],
             members: vec![member("a", "leader", "running", true), member("b", "sync_standby", "streaming", false)],
+            dcs_seen: true,
             ..ClusterView::default()
         }
     }
@@ -328,8 +338,18 @@ mod tests {
         view.members[0].state = "starting".into();
         assert!(refused("leader", &view).contains("does not act as primary"));
         view.leader = None;
-        view.troubles.push("zoo cannot be reached".into());
-        assert_eq!(refused("leader", &view), "no node holds the leader key (zoo cannot be reached)");
+        view.troubles.push("a cannot be reached".into());
+        assert_eq!(refused("leader", &view), "no node holds the leader key (a cannot be reached)");
+    }
+
+    #[test]
+    fn a_store_that_does_not_answer_is_not_called_empty() {
+        let view = ClusterView::assemble(Err("zoo is away".into()), Vec::new(), None);
+        for role in ["leader", "sync_standby"] {
+            let unknown =
+                format!("it is unknown which node has the role `{role}`, because the store could not be read");
+            assert_eq!(refused(role, &view), format!("{unknown} (zoo is away)"));
+        }
     }
 
     #[test]
