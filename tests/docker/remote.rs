@@ -73,16 +73,16 @@ fn before_the_engine(config: ServerConfig) -> u16 {
 }
 
 /// `prepare` sets the address of the engine only for `deploy`. Later commands must find it in the state file.
-fn lives(sandbox: &Sandbox, prepare: impl Fn(&mut Command)) {
+fn lives(sandbox: &Sandbox, lab: &str, prepare: impl Fn(&mut Command)) {
     let message = |args: &[&str]| {
         let mut command = sandbox.command(args);
         prepare(&mut command);
         command
     };
     let run = |args: &[&str]| CommandResult::of(message(args).output().unwrap());
-    let doctor = run(&["doctor", KEEPER, "--backend", "docker", "--port-offset", &sandbox.offset()]).ends(0);
+    let doctor = run(&["doctor", lab, "--backend", "docker", "--port-offset", &sandbox.offset()]).ends(0);
     assert!(doctor.out.contains("can run the lab"), "{}", doctor.out);
-    run(&sandbox.words("deploy", KEEPER, &sandbox.offset())).ends(0);
+    run(&sandbox.words("deploy", lab, &sandbox.offset())).ends(0);
     assert!(sandbox.in_engine().iter().any(|what| what.starts_with("container")), "{:?}", sandbox.in_engine());
     // The state file contains the address of the engine.
     let again = |args: &[&str]| {
@@ -112,7 +112,13 @@ pub fn tls() {
     for word in ["LR0801", &host, "cannot be verified with ca.pem", &others.display().to_string()] {
         assert!(result.err.contains(word), "{word}: {}", result.err);
     }
-    lives(&sandbox, |command| with(command, &certs));
+
+    // Over TCP, labrun cannot close the ports to other users, so it would refuse a machine that has some.
+    let text = std::fs::read_to_string(Path::new(KEEPER).join("lab.yaml")).unwrap();
+    let shared = sandbox.dir().join("keeper");
+    assert!(Command::new("cp").args(["-r", KEEPER]).arg(&shared).status().unwrap().success());
+    std::fs::write(shared.join("lab.yaml"), text.replace("topology:\n", "topology:\n  network: shared\n")).unwrap();
+    lives(&sandbox, shared.to_str().unwrap(), |command| with(command, &certs));
 }
 
 pub fn ssh() {
@@ -153,5 +159,5 @@ pub fn ssh() {
     assert_eq!(sandbox.in_engine(), Vec::<String>::new());
     assert!(!sandbox.output.join(&sandbox.name).exists());
     stand_in("127.0.0.1");
-    lives(&sandbox, |command| by(command, "ssh://me@lab:2222"));
+    lives(&sandbox, KEEPER, |command| by(command, "ssh://me@lab:2222"));
 }
